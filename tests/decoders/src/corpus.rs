@@ -22,12 +22,12 @@ const NUMBERS: [&str; 8] = [
     "1e999",
 ];
 
-/// Reads the corpus of a decoder: the lines of `NAME.txt`, each an input whose bytes are escaped as in Rust, and the files in
-/// the folder `NAME`, in which `cargo fuzz` puts what it finds.
+/// Reads the corpus of a decoder: the lines of `inputs.txt` with its name, a tab and bytes that are escaped as in Rust, and the
+/// files in the folder `NAME`, in which `cargo fuzz` puts what it finds.
 pub fn read(folder: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
-    let file = folder.join(format!("{name}.txt"));
+    let file = folder.join("inputs.txt");
     let text = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
-    let lines = text.lines().map(|line| {
+    let lines = text.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix('\t')).map(|line| {
         unescaped(line).with_context(|| format!("{}: a line is not escaped as in Rust: {line}", file.display()))
     });
     let mut inputs = lines.collect::<anyhow::Result<Vec<_>>>()?;
