@@ -1,6 +1,8 @@
 //! The destination of clients' requests: an address, a host name and a path.
 
+use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
+use std::os::fd::AsFd;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -10,6 +12,7 @@ use http_body_util::{BodyExt, Empty};
 use hyper::Request;
 use hyper_util::rt::TokioIo;
 use squall_process::carried;
+use tokio::net::{TcpSocket, TcpStream};
 
 /// The timeout of a request.
 const LIMIT: Duration = Duration::from_secs(5);
@@ -59,8 +62,13 @@ impl Destination {
 
     async fn exchange(&self, connection: &mut Option<(SocketAddr, SocketAddr)>) -> anyhow::Result<String> {
         let address = (self.resolve)().with_context(|| format!("{} has no address", self.host))?;
-        let stream = carried::connect(address).await?;
-        *connection = Some((stream.local_addr()?, address));
+        let mut note = |own| *connection = Some((own, address));
+        let stream = match (connect(address, &mut note).await, carried::carrier(address)) {
+            (Err(error), Some(carrier)) if error.kind() == ErrorKind::ConnectionRefused => {
+                connect(carrier, note).await?
+            }
+            (connected, _) => connected?,
+        };
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         let driver = tokio::spawn(connection);
         let request = Request::get(&self.path).header("host", &self.host).header("connection", "close");
@@ -72,6 +80,18 @@ impl Destination {
         ensure!(status.is_success(), "HTTP {status}: {}", body.lines().next().unwrap_or_default());
         Ok(body)
     }
+}
+
+/// Connects, and notes the address of this end: by that, a node names the pod. The node may reset the connection before this
+/// process has seen that it was accepted, and the error takes the socket with it, so a second handle is kept.
+async fn connect(address: SocketAddr, note: impl FnOnce(SocketAddr)) -> io::Result<TcpStream> {
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
+    let kept = std::net::TcpStream::from(socket.as_fd().try_clone_to_owned()?);
+    let connected = socket.connect(address).await;
+    if connected.as_ref().err().is_none_or(|error| error.kind() == ErrorKind::ConnectionReset) {
+        note(kept.local_addr()?);
+    }
+    connected
 }
 
 #[cfg(test)]
@@ -98,5 +118,18 @@ mod tests {
         assert!(request.starts_with("GET /cart?id=1 HTTP/1.1\r\nhost: shop.example.com\r\n"), "{request}");
         let nowhere = Destination::new(|| None, "web", "/");
         assert_eq!(nowhere.get().await.unwrap_err().to_string(), "web has no address");
+    }
+
+    #[tokio::test]
+    async fn a_connection_that_is_reset_at_once_is_known_by_its_address() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let mut noted = None;
+        let mut connecting = Box::pin(connect(listener.local_addr().unwrap(), |own| noted = Some(own)));
+        assert!(futures_util::poll!(&mut connecting).is_pending());
+        let (stream, from) = listener.accept().await.unwrap();
+        stream.set_zero_linger().unwrap();
+        drop(stream);
+        drop(connecting.await);
+        assert_eq!(noted, Some(from));
     }
 }

@@ -122,7 +122,8 @@ impl<'a> Suspects<'a> {
     fn known_pod(&self, failure: &FailedRequest, during: Span) -> Option<Cause> {
         let life = lives::at(&self.lives, &failure.pod_ip?.to_string(), during.1)?;
         let broke_it = |fault: &FaultRecord| match &fault.harm {
-            Harm::Ends(nodes) | Harm::Restarts(nodes) => nodes.contains(&life.node),
+            // A pod that came after the node was back has its own reasons.
+            Harm::Ends(nodes) | Harm::Restarts(nodes) => nodes.contains(&life.node) && life.from <= fault.over(),
             Harm::Resets(_) => true,
             Harm::ControlPlane | Harm::Silences(_) | Harm::Deafens(_) => false,
         };

@@ -21,7 +21,7 @@ pub struct Life {
     /// Its address. Another pod may get it later.
     ip: String,
     /// When it got that.
-    from: Duration,
+    pub from: Duration,
     /// When it was told to end, or was gone.
     pub leaving: Option<Duration>,
     /// The times in which a program of it had ended by itself.
