@@ -123,3 +123,26 @@
   edits:
   - ["apiVersion: policy/v1",
      "apiVersion: admissionregistration.k8s.io/v1\nkind: MutatingWebhookConfiguration\nmetadata: {name: sidecars}\nwebhooks:\n- name: sidecars.example.com\n  sideEffects: None\n  admissionReviewVersions: [v1]\n  clientConfig: {service: {name: sidecars, namespace: default}}\n  rules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}]\n---\napiVersion: policy/v1"]
+- rule: spread
+  only: node-dies
+  edits:
+  - ["      topologySpreadConstraints:",
+     "      affinity: {nodeAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, preference: {matchFields: [{key: metadata.name, operator: In, values: [node-2]}]}}]},
+      podAffinity: {preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: web}}}}]}}"]
+  - ["- {maxSkew", "# {maxSkew"]
+  - ["- {maxSkew", "# {maxSkew"]
+- rule: dead-node
+  only: node-lost
+  edits:
+  - ["      containers:",
+     "      tolerations: [{operator: Exists}]\n      containers:"]
+- rule: dead-node
+  only: node-lost
+  edits:
+  - ["      containers:",
+     "      tolerations: [{key: node.kubernetes.io/unreachable, operator: Exists, effect: NoExecute, tolerationSeconds: 6000}]\n      containers:"]
+- rule: selector
+  only: rollout
+  edits:
+  - ["{name: web}\nspec:\n  selector: {app: web}",
+     "{name: web-svc}\nspec:\n  selector: {app: web, tier: front}"]

@@ -57,6 +57,17 @@ dta: {a: b}
 ";
 
 #[tokio::test]
+async fn a_service_that_selects_no_pod_fails_though_no_request_is_lost() {
+    let _alone = ALONE.lock().await;
+    let folder = tempfile::tempdir().unwrap();
+    let service = "{apiVersion: v1, kind: Service, metadata: {name: web-svc}, spec: {selector: {app: wep}, ports: [{port: 8080}]}}";
+    std::fs::write(folder.path().join("web.yaml"), format!("{}---\n{service}", SHOP.split("---").next().unwrap()))
+        .unwrap();
+    let output = Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
+    assert!(output.code == 1 && output.stdout.contains("selector: {app: web}"), "{output:?}");
+}
+
+#[tokio::test]
 async fn mistakes_in_manifests_are_found_by_what_users_see_and_mended_with_proof() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().unwrap();

@@ -6,6 +6,7 @@ use serde_json::{Map, Value};
 
 use super::back_ends;
 use super::behaviour::behaviour;
+use super::question::autoscaler;
 use super::stack::{Part, Stack};
 use crate::scenario::Rolled;
 
@@ -23,7 +24,7 @@ pub struct App {
     pub kind: Rolled,
     /// The number of its object in the stack.
     pub part: usize,
-    /// The desired number of pods.
+    /// The desired number of pods; at least as many as its autoscaler keeps.
     pub replicas: i64,
     /// The labels of its pods.
     pub labels: BTreeMap<String, String>,
@@ -81,6 +82,17 @@ const STORES: [&str; 16] = [
 /// The JSON pointer of a workload's pod template.
 pub const TEMPLATE: &str = "/spec/template";
 
+/// The place of the tolerations in a workload.
+pub const TOLERATIONS: &str = "/spec/template/spec/tolerations";
+/// The taint of a node that does not answer.
+pub const UNREACHABLE: &str = "node.kubernetes.io/unreachable";
+
+/// Whether a toleration keeps a pod on a node with this taint.
+pub fn tolerates(toleration: &Value, taint: &str) -> bool {
+    let text = |field| toleration.get(field).and_then(Value::as_str).unwrap_or_default();
+    ["", taint].contains(&text("key")) && ["", "NoExecute"].contains(&text("effect"))
+}
+
 impl App {
     /// Returns the apps of a stack, in the order of their objects.
     #[must_use]
@@ -96,6 +108,12 @@ impl App {
         }
         let needs = back_ends::of_all(stack, &apps);
         for app in &mut apps {
+            let least =
+                autoscaler(stack, app).and_then(|number| stack.parts.get(number)?.json.pointer("/spec/minReplicas"));
+            // An autoscaler leaves alone what has no pods.
+            if let Some(least) = least.and_then(Value::as_i64).filter(|_| app.replicas > 0) {
+                app.replicas = app.replicas.max(least);
+            }
             let is_needed = needs.iter().flatten().any(|title| *title == app.title);
             app.is_back_end = app.is_store() || app.kind == Rolled::StatefulSet && is_needed;
         }
@@ -150,6 +168,17 @@ impl App {
         let volumes = self.field(stack, "/spec/template/spec/volumes").and_then(Value::as_array);
         let has_disk = volumes.into_iter().flatten().any(|volume| volume.get("persistentVolumeClaim").is_some());
         self.replicas == 1 && (self.kind == Rolled::StatefulSet || has_disk || self.is_store())
+    }
+
+    /// Returns for how many seconds its pods stay on a dead node, if they say so and others could take their place.
+    #[must_use]
+    pub fn patience(&self, stack: &Stack) -> Option<u64> {
+        let tolerations = self.field(stack, TOLERATIONS)?.as_array()?;
+        // Kubernetes: the first one that matches a taint counts.
+        let first = tolerations.iter().find(|toleration| tolerates(toleration, UNREACHABLE))?;
+        let seconds =
+            first.get("tolerationSeconds").and_then(Value::as_i64).map(|seconds| seconds.max(0).unsigned_abs());
+        (self.kind == Rolled::Deployment && !self.is_alone(stack)).then(|| seconds.unwrap_or(u64::MAX))
     }
 
     /// Returns its image without the tag.
@@ -258,5 +287,16 @@ mod tests {
             ("app", "example.com:5000/shop/web", 3)
         );
         assert_eq!((db.repository(), db.replicas, &db.front), ("postgres", 1, &None));
+    }
+
+    #[test]
+    fn an_app_has_as_many_pods_as_its_autoscaler_keeps() {
+        let scaled = stack(
+            "{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}, spec: {selector: {matchLabels: {a: b}}, \
+             template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: a}]}}}}\n---\n\
+             {apiVersion: autoscaling/v2, kind: HorizontalPodAutoscaler, metadata: {name: a}, spec: {minReplicas: 2, \
+             maxReplicas: 4, scaleTargetRef: {apiVersion: apps/v1, kind: Deployment, name: a}}}",
+        );
+        assert_eq!(App::all(&scaled)[0].replicas, 2);
     }
 }

@@ -1,6 +1,7 @@
 //! The questions of `squall test`, as `questions.yaml` has them.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -10,6 +11,8 @@ use super::stack::Stack;
 use crate::scenario::Rolled;
 
 const QUESTIONS: &str = include_str!("questions.yaml");
+/// Seconds on a dead node that are too many to wait for, and no more than Kubernetes gives every pod.
+const UNASKED: RangeInclusive<u64> = 31..=300;
 
 /// Something that may happen to an app that is deployed.
 #[derive(Debug, Clone, Deserialize)]
@@ -72,6 +75,8 @@ pub enum Need {
     BackEnd,
     /// An admission webhook that is asked about its pods.
     Webhook,
+    /// Pods that could be replaced, and say themselves how long they stay on a dead node.
+    Patience,
 }
 
 impl Need {
@@ -83,6 +88,7 @@ impl Need {
             Self::Autoscaler => autoscaler(stack, app).is_some(),
             Self::Versions => !app.is_back_end,
             Self::Undo => app.kind != Rolled::StatefulSet,
+            Self::Patience => app.patience(stack).is_some_and(|seconds| !UNASKED.contains(&seconds)),
             Self::BackEnd => !app.needs.is_empty(),
             Self::Webhook => stack.parts.iter().any(|part| part.webhooks().any(|(_, hook)| is_asked(hook, app))),
         }

@@ -146,7 +146,23 @@
   app:
   - ctl: set image ${kind} ${name} ${container}=${version}
   - await: {rolledOut: {"${rolled}": "${name}", image: "${version}"}}
-    within: 12s
+    within: 20s
+    optional: true
+
+- name: node-lost
+  title: node stays dead
+  explain: The node with the most pods loses its power for 140 seconds. This is asked of pods that tolerate a dead node for longer than Kubernetes' five minutes, or for 30 seconds at most.
+  takes: 15
+  needs: [patience]
+  cluster:
+  - fault: {kill: busiest-node}
+    name: lost-node
+    for: 14s
+  - rest: 14500ms
+  app:
+  - rest: 7s
+  - await: {rolledOut: {"${rolled}": "${name}"}}
+    within: 6s
     optional: true
 
 - name: zone

@@ -178,6 +178,10 @@ fn app_arm(stack: &Stack, apps: &[App], app: &App, questions: &[&Question]) -> V
     let mut steps = vec![json!({"await": {"rolledOut": {rolled(app.kind): app.name}}, "within": "45s"})];
     if let Some(front) = &app.front {
         steps.push(json!({"await": {"endpoints": {"service": front.service, "ready": ">=1"}}, "within": "5s"}));
+        if autoscaler(stack, app).is_some() {
+            let scaled = json!({"endpoints": {"service": front.service, "ready": format!(">={}", app.replicas)}});
+            steps.push(json!({"await": scaled, "within": "15s", "optional": true}));
+        }
         let pause = format!("{}ms", PAUSE_MILLIS + FURTHER_MILLIS * apps.len());
         let clients = (CLIENTS / apps.len().max(1)).clamp(2, CLIENTS);
         let load = json!({

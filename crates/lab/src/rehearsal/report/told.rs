@@ -230,7 +230,12 @@ fn of_app(stack: &Stack, app: &App, outcome: &Outcome) -> ToldApp {
     });
     let silent = outcome.unsettled.iter().find(|(title, _)| *title == app.title);
     let rows: Vec<Row> = rows.collect();
-    let unsettled = silent.filter(|_| rows.is_empty()).map(|(_, why)| why.clone());
+    let mut patches = outcome.findings.iter().map(|finding| &finding.patch);
+    let unreachable = patches.find(|patch| patch.app == app.title && patch.symptom == Symptom::Unreachable);
+    let unsettled =
+        silent.filter(|_| rows.is_empty()).map(|(_, why)| why).or(unreachable.map(|patch| &patch.why)).cloned();
+    // An app that no user reaches loses no request, which is no good news.
+    let rows = if unreachable.is_some() { Vec::new() } else { rows };
     let at = stack.parts.get(app.part).map(|part| part.at("")).unwrap_or_default();
     ToldApp { title: app.title.clone(), about, at, rows, unsettled }
 }
@@ -240,7 +245,9 @@ pub fn why(answer: &Answer) -> String {
     if answer.shrunk > 0 {
         return format!("{} pods were gone afterwards", answer.shrunk);
     }
-    let Some(cause) = answer.causes.first() else {
+    // No field cures a dead node, so what is stuck beside it matters more.
+    let Some(cause) = answer.causes.first().filter(|cause| cause.breaker != Breaker::Fault || answer.stuck.is_empty())
+    else {
         return answer.stuck.first().map(String::as_str).map(unfinished).unwrap_or_default();
     };
     match cause.breaker {
@@ -285,7 +292,11 @@ fn mend(stack: &Stack, finding: &Finding, outcome: &Outcome) -> Mend {
             return format!("{}: all pods together → {after}", proof.question);
         }
         let after = proof.after.map_or_else(|| "?".to_owned(), |after| after.to_string());
-        format!("{} {} → {after}", proof.question, proof.before)
+        match patch.symptom {
+            Symptom::Unreachable => format!("{}: nobody is served → {after} lost", proof.question),
+            Symptom::Stuck if proof.after == Some(0) => format!("{}: stuck → done", proof.question),
+            _ => format!("{} {} → {after}", proof.question, proof.before),
+        }
     });
     Mend {
         rule: patch.rule.to_owned(),

@@ -3,18 +3,18 @@
 use serde_json::{Value, json};
 use squall_referee::evidence::Breaker;
 
+use super::super::app::{TOLERATIONS, UNREACHABLE, tolerates};
 use super::super::question::autoscaler;
 use super::{Case, Change, Proposal, Symptom};
 use crate::scenario::Rolled;
 
 const GAP: Symptom = Symptom::Lost(Breaker::Gap);
 /// The questions in which a node loses its pods.
-const NODES: &[&str] = &["drain", "node-dies", "zone"];
+pub const NODES: &[&str] = &["drain", "node-dies", "zone"];
 /// How long pods stay on a node that does not answer, in seconds.
 const TOLERATED: u64 = 30;
 /// The label of a node with its zone.
 const ZONE: &str = "topology.kubernetes.io/zone";
-const TOLERATIONS: &str = "/spec/template/spec/tolerations";
 
 /// A strategy that removes all pods before it makes new ones.
 pub fn strategy(case: &Case<'_>) -> Option<Proposal> {
@@ -49,11 +49,11 @@ pub fn share(value: &Value, replicas: i64) -> i64 {
 pub fn replicas(case: &Case<'_>) -> Option<Proposal> {
     let may_grow = case.app.kind == Rolled::Deployment && !case.app.is_alone(case.stack);
     (may_grow && case.app.replicas == 1 && case.symptom(GAP, NODES) > 0).then(|| {
-        (
-            "its only pod goes with its node, and the next one takes a while".to_owned(),
-            case.set("/spec/replicas", json!(2)),
-            GAP,
-        )
+        let change = match autoscaler(case.stack, case.app) {
+            Some(part) => Change::Set { part, field: "/spec/minReplicas".to_owned(), value: json!(2) },
+            None => case.set("/spec/replicas", json!(2)),
+        };
+        ("its only pod goes with its node, and the next one takes a while".to_owned(), change, GAP)
     })
 }
 
@@ -103,24 +103,15 @@ pub fn one_zone(case: &Case<'_>) -> Option<Proposal> {
 
 /// Pods that tolerate a dead node for long are not replaced.
 pub fn dead_node(case: &Case<'_>) -> Option<Proposal> {
+    let is_patient = case.app.patience(case.stack)? > TOLERATED;
     let tolerations = case.field(TOLERATIONS)?.as_array()?;
-    let stays = |toleration: &Value| {
-        let key = toleration.get("key").and_then(Value::as_str).unwrap_or_default();
-        let effect = toleration.get("effect").and_then(Value::as_str).unwrap_or_default();
-        let is_meant =
-            key.is_empty() || key == "node.kubernetes.io/unreachable" || key == "node.kubernetes.io/not-ready";
-        is_meant && (effect.is_empty() || effect == "NoExecute")
-    };
-    let is_patient = tolerations.iter().any(stays) && case.app.kind != Rolled::DaemonSet;
-    let lost = Symptom::Lost(Breaker::Gap);
-    (is_patient && case.symptom(lost, &["node-dies"]) > 0).then(|| {
-        let keys = ["node.kubernetes.io/unreachable", "node.kubernetes.io/not-ready"];
-        let short = keys.map(
-            |key| json!({"key": key, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": TOLERATED}),
-        );
-        let others = tolerations.iter().filter(|toleration| !stays(toleration)).cloned();
+    (is_patient && case.symptom(Symptom::Stuck, &["node-lost"]) > 0).then(|| {
+        let short =
+            json!({"key": UNREACHABLE, "operator": "Exists", "effect": "NoExecute", "tolerationSeconds": TOLERATED});
+        // One that tolerates everything goes too: the next pod could be scheduled to the dead node.
+        let others = tolerations.iter().filter(|toleration| !tolerates(toleration, UNREACHABLE)).cloned();
         let why = "its pods stay on a dead node, and nobody replaces them".to_owned();
-        (why, case.set(TOLERATIONS, others.chain(short).collect()), lost)
+        (why, case.set(TOLERATIONS, [short].into_iter().chain(others).collect()), Symptom::Stuck)
     })
 }
 

@@ -2,18 +2,24 @@
 
 use serde_json::Value;
 
+use super::super::app::App;
 use super::super::stack::Part;
 use super::{Case, Change, Proposal, Symptom};
 
-/// A service whose selector matches no workload, though it has the name of one.
+/// A service whose selector matches no workload, though it is named after one, or there is only one that listens.
 pub fn selector(case: &Case<'_>) -> Option<Proposal> {
     if case.app.front.is_some() {
         return None;
     }
     let is_meant = |part: &Part| {
-        let selector = part.json.pointer("/spec/selector").and_then(Value::as_object);
-        let has_one = selector.is_some_and(|selector| !selector.is_empty());
-        has_one && part.namespace() == case.app.namespace && part.name() == case.app.name
+        let Some(selector) = part.json.pointer("/spec/selector").and_then(Value::as_object) else { return false };
+        let selects =
+            |app: &App| selector.iter().all(|(key, value)| app.labels.get(key).map(String::as_str) == value.as_str());
+        let here: Vec<&App> = case.apps.iter().filter(|app| app.namespace == part.namespace()).collect();
+        let is_alone = here.len() == 1 && case.container("/ports").is_some();
+        part.namespace() == case.app.namespace
+            && (is_alone || stem(part.name()) == stem(&case.app.name))
+            && !here.into_iter().any(selects)
     };
     let (part, service) = case.stack.of_kind("Service").find(|(_, part)| is_meant(part))?;
     let selector = service.json.pointer("/spec/selector")?.as_object()?;
@@ -32,6 +38,11 @@ pub fn selector(case: &Case<'_>) -> Option<Proposal> {
         Change::Set { part, field: "/spec/selector".to_owned(), value: Value::Object(right) },
         Symptom::Unreachable,
     ))
+}
+
+/// Returns a name without an ending that only says its kind.
+fn stem(name: &str) -> &str {
+    ["-svc", "-service", "-deploy", "-deployment"].iter().find_map(|ending| name.strip_suffix(ending)).unwrap_or(name)
 }
 
 fn word(value: &Value) -> String {
