@@ -224,8 +224,19 @@ impl Registry {
             let deletion = admission::delete(stored(old, resource)?, delete, moment.now)?;
             Ok(fate_of(deletion).into())
         });
-        let Changed { object, removed } = deleted.await?;
+        let Changed { object, removed } = match (deleted.await, marked) {
+            // Whoever saw the mark was faster, such as the pod's kubelet. Its successor may have the name already.
+            (Err(_), Some(object)) if !self.holds(resource, &object)? => Changed { object, removed: true },
+            (deleted, _) => deleted?,
+        };
         Ok(Reply { deleted: removed, ..Reply::of(&object, Vec::new()) })
+    }
+
+    /// Whether this member has the object, and not another one of its name.
+    fn holds(&self, resource: &ResourceRef, object: &Object) -> Result<bool, Error> {
+        let state = self.member().view().state();
+        let stored = state.get(&resource.key()?).map(|entry| decode_stored(resource, entry)).transpose()?;
+        Ok(stored.is_some_and(|stored| stored.meta().uid == object.meta().uid))
     }
 
     /// Marks a pod that a delete removes at once, as far as this member knows, and returns it.
