@@ -42,7 +42,7 @@ pub fn choose(rooms: &[Room<'_>], needs: &Needs<'_>, storage: &Storage, turn: us
     }
     let first = turn.checked_rem(rooms.len()).unwrap_or(0);
     let enough = enough(rooms.len());
-    for (place, room) in rooms.iter().enumerate().cycle().skip(first).take(rooms.len()) {
+    for (place, room) in rooms.iter().enumerate().skip(first).chain(rooms.iter().enumerate().take(first)) {
         if fitting.len() >= enough {
             break;
         }
@@ -111,8 +111,8 @@ const LASTING: [&str; 2] = [
 impl<'r, 'a> Filter<'r, 'a> {
     /// Creates the filter of a pod.
     pub fn of(rooms: &'r [Room<'a>], needs: &'r Needs<'a>, storage: &'r Storage) -> Self {
-        let (objections, is_claim_in_use) = (affinity::objections(needs.pod, rooms), needs.claims.are_in_use(rooms));
-        Self { rooms, needs, storage, objections, is_claim_in_use }
+        let objections = if needs.is_welcome { Vec::new() } else { affinity::objections(needs.pod, rooms) };
+        Self { rooms, needs, storage, objections, is_claim_in_use: needs.claims.are_in_use(rooms) }
     }
 
     /// Returns why the pod cannot go to a node; `None` if it can. Filters run in Kubernetes' order, and the first that
@@ -174,13 +174,14 @@ fn best(fitting: &[usize], rooms: &[Room<'_>], needs: &Needs<'_>) -> Option<usiz
         let soft = room.node.spec.taints.iter().filter(|taint| taint.effect == "PreferNoSchedule");
         f64_of(soft.filter(|taint| !tolerates(&pod.spec.tolerations, taint)).count())
     });
+    let used: Vec<[i128; 2]> = fitting.iter().map(|place| rooms[*place].used_with(needs)).collect();
     let scores = [
         (3.0, less_is_better(&unwanted)),
         (2.0, more_is_better(&each(&|room| affinity::node_preference(pod, room.node) as f64))),
         (2.0, less_is_better(&each(&|room| spread::crowd(pod, room, rooms)))),
         (2.0, more_is_better(&each(&|room| affinity::pod_preference(pod, room, rooms) as f64))),
-        (1.0, each(&|room| free(room, needs))),
-        (1.0, each(&|room| balance(room, needs))),
+        (1.0, used.iter().copied().map(free).collect()),
+        (1.0, used.iter().copied().map(balance).collect()),
     ];
     let total = |nth: usize| scores.iter().map(|(weight, each)| weight * each[nth]).sum::<f64>();
     let ranked = fitting.iter().enumerate().map(|(nth, place)| (total(nth), rooms[*place].pods.len(), *place));
@@ -189,14 +190,12 @@ fn best(fitting: &[usize], rooms: &[Room<'_>], needs: &Needs<'_>) -> Option<usiz
 }
 
 /// Kubernetes: LeastAllocated, the mean of the free shares of cpu and memory.
-fn free(room: &Room<'_>, needs: &Needs<'_>) -> f64 {
-    let [cpu, memory] = room.used_with(needs);
+fn free([cpu, memory]: [i128; 2]) -> f64 {
     2_000_i128.saturating_sub(cpu).saturating_sub(memory) as f64 / 20.0
 }
 
 /// Kubernetes: BalancedAllocation, the full score where cpu and memory are used equally.
-fn balance(room: &Room<'_>, needs: &Needs<'_>) -> f64 {
-    let [cpu, memory] = room.used_with(needs);
+fn balance([cpu, memory]: [i128; 2]) -> f64 {
     100.0 - cpu.abs_diff(memory) as f64 / 20.0
 }
 

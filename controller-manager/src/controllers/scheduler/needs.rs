@@ -24,6 +24,8 @@ pub struct Needs<'a> {
     pub ports: Vec<HostPort>,
     /// Its claims, if it is still to be placed.
     pub claims: Claims,
+    /// Whether it is known that no placed pod has anti-affinity, so that not all nodes have to be searched for one.
+    pub is_welcome: bool,
 }
 
 impl<'a> Needs<'a> {
@@ -32,7 +34,15 @@ impl<'a> Needs<'a> {
         let assumed = pod_requests(&pod.spec, &ASSUMED);
         let weight = ["cpu", "memory"].map(|name| assumed.get(name).map_or(0, |amount| amount.0));
         let requests = pod_requests(&pod.spec, &[]);
-        Self { pod, owner: owner(pod), requests, weight, ports: host_ports(pod).collect(), claims: Claims::default() }
+        Self {
+            pod,
+            owner: owner(pod),
+            requests,
+            weight,
+            ports: host_ports(pod).collect(),
+            claims: Claims::default(),
+            is_welcome: false,
+        }
     }
 }
 

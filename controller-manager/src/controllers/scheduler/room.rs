@@ -14,6 +14,8 @@ pub struct Room<'a> {
     /// Those of them that have anti-affinity to other pods.
     pub unsociable: Vec<&'a Pod>,
     allocatable: HashMap<&'a str, i128>,
+    /// The pods, cpu and memory among them, which every pod asks every node for.
+    usual: [i128; 3],
     requested: HashMap<&'a str, i128>,
     /// Requested cpu and memory, with the defaults for pods without requests.
     weight: [i128; 2],
@@ -26,8 +28,11 @@ impl<'a> Room<'a> {
     /// Creates a room for the node, without pods.
     pub fn of(node: &'a Node) -> Self {
         let amounts = node.status.allocatable.iter();
+        let allocatable: HashMap<&str, i128> =
+            amounts.filter_map(|(name, amount)| Some((&**name, quantity::parse(amount)?.0))).collect();
         Self {
-            allocatable: amounts.filter_map(|(name, amount)| Some((&**name, quantity::parse(amount)?.0))).collect(),
+            usual: ["pods", "cpu", "memory"].map(|resource| allocatable.get(resource).copied().unwrap_or(0)),
+            allocatable,
             node,
             pods: Vec::new(),
             unsociable: Vec::new(),
@@ -65,7 +70,10 @@ impl<'a> Room<'a> {
     }
 
     fn allocatable(&self, resource: &str) -> i128 {
-        self.allocatable.get(resource).copied().unwrap_or(0)
+        match (resource, self.usual) {
+            ("pods", [amount, _, _]) | ("cpu", [_, amount, _]) | ("memory", [_, _, amount]) => amount,
+            _ => self.allocatable.get(resource).copied().unwrap_or(0),
+        }
     }
 
     /// Returns which requests of a pod do not fit, in Kubernetes' words.

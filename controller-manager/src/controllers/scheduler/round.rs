@@ -27,6 +27,8 @@ pub struct Round<'a> {
     ended: HashSet<&'a str>,
     /// The controllers whose pods no preemption helps. Their other pods are the same.
     hopeless: HashSet<&'a str>,
+    /// Whether no pod with a node has anti-affinity.
+    is_sociable: bool,
     /// Why pods fit nowhere.
     pub reports: Vec<Action>,
     /// The ends of pods for others.
@@ -47,12 +49,25 @@ impl<'a> Round<'a> {
     ) -> Self {
         let (ended, hopeless) = (HashSet::new(), HashSet::new());
         let (reports, evictions, bindings) = (Vec::new(), Vec::new(), Vec::new());
-        Self { rooms, storage, budgets, lowest, ended, hopeless, reports, evictions, bindings, has_unfit: false }
+        let is_sociable = rooms.iter().all(|room| room.unsociable.is_empty());
+        Self {
+            rooms,
+            storage,
+            budgets,
+            lowest,
+            ended,
+            hopeless,
+            is_sociable,
+            reports,
+            evictions,
+            bindings,
+            has_unfit: false,
+        }
     }
 
     /// Places a pod, or says why it fits nowhere. `first` is the node to begin with.
     pub fn place(&mut self, pod: &'a Pod, first: usize, now: Timestamp) {
-        let mut needs = Needs::of(pod);
+        let mut needs = Needs { is_welcome: self.is_sociable, ..Needs::of(pod) };
         let found = match self.storage.claims(pod) {
             Ok(claims) => {
                 needs.claims = claims;
@@ -76,6 +91,7 @@ impl<'a> Round<'a> {
         // A node that is kept for a pod is not for those that come after it: they matter less.
         if let Some(room) = place.and_then(|place| self.rooms.get_mut(place)) {
             room.take(&needs);
+            self.is_sociable &= room.unsociable.is_empty();
         }
     }
 
