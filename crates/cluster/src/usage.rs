@@ -25,6 +25,13 @@ impl Usage {
         of(pid)
     }
 
+    /// Reads the memory of a process in MiB, with only its share of the pages that others have too, such as those of the
+    /// program. The shares of several processes add up to what they take of the machine.
+    #[must_use]
+    pub fn proportional_mib(pid: i32) -> Option<f64> {
+        bytes_in(&format!("/proc/{pid}/smaps_rollup"), "Pss:").map(mib)
+    }
+
     /// Returns the resident memory, in MiB.
     #[must_use]
     pub fn resident_mib(&self) -> f64 {
@@ -54,10 +61,15 @@ fn of(pid: i32) -> Option<Usage> {
     let statm = fs::read_to_string(format!("/proc/{pid}/statm")).ok()?;
     let pages: u64 = statm.split(' ').nth(1)?.parse().ok()?;
     let page = u64::try_from(rustix::param::page_size()).ok()?;
-    let status = fs::read_to_string(format!("/proc/{pid}/status")).ok()?;
-    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?.trim().strip_suffix(" kB")?;
-    let peak_bytes = peak.parse::<u64>().ok()?.saturating_mul(1 << 10);
+    let peak_bytes = bytes_in(&format!("/proc/{pid}/status"), "VmHWM:")?;
     Some(Usage { cpu: TICK * ticks, resident_bytes: pages * page, peak_bytes })
+}
+
+/// Reads a line like `Pss:  512 kB` from a file.
+fn bytes_in(file: &str, label: &str) -> Option<u64> {
+    let text = fs::read_to_string(file).ok()?;
+    let amount = text.lines().find_map(|line| line.strip_prefix(label))?.trim().strip_suffix(" kB")?;
+    Some(amount.parse::<u64>().ok()?.saturating_mul(1 << 10))
 }
 
 /// How long a thread has run since it started, and how long it was ready to run but had to wait.
@@ -69,6 +81,8 @@ pub struct ThreadTime {
     pub ran: Duration,
     /// The time that it waited for a processor.
     pub waited: Duration,
+    /// How often it was given a processor: once for each wake-up, and again after each time that it had to make way.
+    pub turns: u64,
 }
 
 impl ThreadTime {
@@ -81,8 +95,9 @@ impl ThreadTime {
 
     fn read(thread: &str, folder: &Path) -> Option<Self> {
         let text = fs::read_to_string(folder.join("schedstat")).ok()?;
-        let mut nanoseconds = text.split_whitespace().map_while(|field| field.parse().ok().map(Duration::from_nanos));
-        Some(Self { thread: thread.parse().ok()?, ran: nanoseconds.next()?, waited: nanoseconds.next()? })
+        let mut numbers = text.split_whitespace().map_while(|field| field.parse().ok());
+        let [ran, waited] = [numbers.next()?, numbers.next()?].map(Duration::from_nanos);
+        Some(Self { thread: thread.parse().ok()?, ran, waited, turns: numbers.next()? })
     }
 }
 

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
+use squall_lab::bench::all::Benchmark;
 use squall_lab::bench::store::{Target, Workload};
 use squall_lab::bench::workloads;
 use squall_lab::help::{examples, examples_below};
@@ -23,6 +24,12 @@ pub struct BenchArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {
+    /// Measure all that the manual reports of Squall alone, and print its tables
+    #[command(after_help = examples_below(
+        "With --baseline, warns of each figure that is more than a tenth worse.",
+        &["bench all -o json > before.json", "bench all --only startup,store --baseline before.json"],
+    ))]
+    All(BenchAllArgs),
     /// Measure the throughput and latency of reads and writes
     #[command(after_help = examples(&[
         "bench store --clients 1,16,64,256",
@@ -52,6 +59,19 @@ pub enum BenchCommand {
         &["bench scale --nodes 5000 --pods 150000"],
     ))]
     Scale(BenchScaleArgs),
+}
+
+#[derive(Debug, Args)]
+pub struct BenchAllArgs {
+    /// Measure only these
+    #[arg(long, value_enum, value_delimiter = ',', value_name = "BENCHMARKS")]
+    pub only: Vec<Benchmark>,
+    /// Markdown file whose tables are replaced by the new ones; its text stays
+    #[arg(long, value_name = "FILE")]
+    pub write: Option<PathBuf>,
+    /// Output format
+    #[arg(short, long, value_enum)]
+    pub output: Option<StatusOutput>,
 }
 
 #[derive(Debug, Args)]

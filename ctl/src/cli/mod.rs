@@ -38,8 +38,8 @@ use squall_lab::help::{examples, examples_below};
 pub use access::{CreateBindingArgs, CreateClusterRoleArgs, CreateRoleArgs, CreateTokenArgs, RuleArgs, TokenOutput};
 pub use auth::{AuthCommand, CanIArgs, WhoamiArgs};
 pub use bench::{
-    BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchScaleArgs, BenchSizeArgs, BenchStartupArgs,
-    BenchStoreArgs,
+    BenchAllArgs, BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchScaleArgs, BenchSizeArgs,
+    BenchStartupArgs, BenchStoreArgs,
 };
 pub use chaos::{ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, MergeArgs, ReplayArgs, ReportArgs, Shard};
 pub use cluster::{

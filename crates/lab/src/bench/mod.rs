@@ -1,9 +1,11 @@
 //! Benchmarks that users can repeat: each reports what it measured and how.
 
+pub mod all;
 pub mod failover;
 mod fan_out;
 pub mod load;
 mod raised;
+pub mod record;
 pub mod rollout;
 pub mod scale;
 pub mod size;

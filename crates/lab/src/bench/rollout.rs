@@ -67,6 +67,14 @@ pub async fn run(
     Ok(Report { pods, nodes: options.nodes, phases, resumed_seconds, resident_mib })
 }
 
+/// Measures the creation alone, in an empty folder.
+pub async fn creation(folder: &Path, options: &squall_cluster::Options, pods: i32) -> anyhow::Result<Phase> {
+    let mut bench = Bench { raised: Raised::raise(folder, options).await?, pods };
+    let phase = bench.phase("create", "").await?;
+    bench.raised.cluster.down()?;
+    Ok(phase)
+}
+
 struct Bench {
     raised: Raised,
     pods: i32,

@@ -55,6 +55,8 @@ pub struct Report {
     pub starts: Figures,
     /// The memory of all processes of each role at the end, in MiB.
     pub resident_mib: BTreeMap<String, f64>,
+    /// The memory of all processes when all pods had been created, and no process killed yet, in MiB.
+    pub filled_mib: f64,
 }
 
 /// One measured step.
@@ -120,7 +122,7 @@ pub async fn run(folder: &Path, options: &Options, pods: i32, report: impl Fn(&P
         }
         anyhow::Ok(())
     };
-    let mut scale = Scale { raised, pods, phases: vec![first], progress: report };
+    let mut scale = Scale { raised, pods, phases: vec![first], filled_mib: 0.0, progress: report };
     let steps = tokio::select! {
         steps = scale.steps() => steps,
         ended = user => ended.and(Err(anyhow::anyhow!("the user has stopped writing"))),
@@ -132,6 +134,7 @@ pub async fn run(folder: &Path, options: &Options, pods: i32, report: impl Fn(&P
         phases: scale.phases,
         writes: writes.into_inner().figures(begun.elapsed().as_secs_f64()),
         starts,
+        filled_mib: scale.filled_mib,
         resident_mib: scale.raised.memory(),
     };
     scale.raised.cluster.down()?;
@@ -142,6 +145,7 @@ struct Scale<T> {
     raised: Raised,
     pods: i32,
     phases: Vec<Phase>,
+    filled_mib: f64,
     progress: T,
 }
 
@@ -150,6 +154,7 @@ impl<T: Fn(&Progress)> Scale<T> {
     async fn steps(&mut self) -> anyhow::Result<Figures> {
         let of_rolled = self.pods.min(TOGETHER);
         self.phase("fill", async |scale| scale.fill().await).await?;
+        self.filled_mib = self.raised.memory().values().sum();
         self.phase("roll", async |scale| {
             let from = scale.raised.set_image(ROLLED, "bench:v2").await?;
             scale.rolled("roll", of_rolled, from).await

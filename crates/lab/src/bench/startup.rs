@@ -2,9 +2,10 @@
 
 use std::time::{Duration, Instant};
 
+use anyhow::Context;
 use serde::Serialize;
 use squall_client::PATIENCE;
-use squall_cluster::{Cluster, Lifetime, MemberName, Options, Usage, wait_until_ready};
+use squall_cluster::{Cluster, Lifetime, MemberName, Options, ThreadTime, Usage, wait_until_ready};
 
 /// How long a cluster runs before it counts as idle.
 const SETTLE: Duration = Duration::from_secs(3);
@@ -15,6 +16,8 @@ const SETTLE: Duration = Duration::from_secs(3);
 pub struct Report {
     /// The time from the first process until every node is ready, for each run, in seconds, shortest first.
     pub ready_seconds: Vec<f64>,
+    /// The CPU time of all members until then, for each run, in seconds, least first.
+    pub ready_cpu_seconds: Vec<f64>,
     /// How long the last cluster was measured while idle.
     pub idle_seconds: f64,
     /// The resource use of each member.
@@ -31,6 +34,10 @@ pub struct Idle {
     pub cpu_percent: f64,
     /// The memory in MiB.
     pub resident_mib: f64,
+    /// The same with only its share of the pages that others have too.
+    pub proportional_mib: f64,
+    /// How often its threads woke up in a second.
+    pub wake_ups: f64,
 }
 
 /// Starts this many clusters in sequence, and measures the last one while idle. `told` receives progress lines.
@@ -40,7 +47,7 @@ pub async fn run(
     idle: Duration,
     mut told: impl FnMut(String),
 ) -> anyhow::Result<Report> {
-    let mut ready_seconds = Vec::new();
+    let (mut ready_seconds, mut ready_cpu_seconds) = (Vec::new(), Vec::new());
     let mut members = Vec::new();
     let mut idle_seconds = 0.0;
     for run in 1..=runs {
@@ -51,30 +58,54 @@ pub async fn run(
         let client = cluster.client()?;
         wait_until_ready(&mut cluster, &client, PATIENCE).await?;
         let seconds = start.elapsed().as_secs_f64();
+        ready_cpu_seconds.push(spent(&cluster)?.iter().map(|spent| spent.ran.as_secs_f64()).sum());
         told(format!("run {run} of {runs}: ready after {seconds:.2} s"));
         ready_seconds.push(seconds);
         if run == runs {
             told(format!("watching it for {} s while idle", idle.as_secs()));
-            (idle_seconds, members) = watch(&cluster, idle).await;
+            (idle_seconds, members) = watch(&cluster, idle).await?;
         }
         cluster.down()?;
     }
     ready_seconds.sort_by(f64::total_cmp);
-    Ok(Report { ready_seconds, idle_seconds, members })
+    ready_cpu_seconds.sort_by(f64::total_cmp);
+    Ok(Report { ready_seconds, ready_cpu_seconds, idle_seconds, members })
 }
 
-async fn watch(cluster: &Cluster, idle: Duration) -> (f64, Vec<Idle>) {
+async fn watch(cluster: &Cluster, idle: Duration) -> anyhow::Result<(f64, Vec<Idle>)> {
     tokio::time::sleep(SETTLE).await;
-    let read = || -> Vec<(MemberName, Usage)> {
-        cluster.members().into_iter().filter_map(|member| Some((member, cluster.usage(member)?))).collect()
-    };
-    let (start, before) = (Instant::now(), read());
+    let (start, before) = (Instant::now(), spent(cluster)?);
     tokio::time::sleep(idle).await;
-    let (seconds, after) = (start.elapsed().as_secs_f64(), read());
-    let members = before.iter().zip(&after).map(|((member, before), (_, after))| Idle {
-        member: *member,
-        cpu_percent: (after.cpu - before.cpu).as_secs_f64() / seconds * 100.0,
-        resident_mib: after.resident_mib(),
+    let (seconds, after) = (start.elapsed().as_secs_f64(), spent(cluster)?);
+    let members = before.iter().zip(&after).map(|(before, after)| {
+        Some(Idle {
+            member: after.member,
+            cpu_percent: after.ran.saturating_sub(before.ran).as_secs_f64() / seconds * 100.0,
+            resident_mib: Usage::of_process(after.pid)?.resident_mib(),
+            proportional_mib: Usage::proportional_mib(after.pid)?,
+            wake_ups: after.turns.saturating_sub(before.turns) as f64 / seconds,
+        })
     });
-    (seconds, members.collect())
+    Ok((seconds, members.collect::<Option<_>>().context("reading the memory of the members")?))
+}
+
+/// The time that a member has run since its start, and in how many turns.
+struct Spent {
+    member: MemberName,
+    pid: i32,
+    ran: Duration,
+    turns: u64,
+}
+
+/// Reads the times of the threads: that of a process is counted in hundredths of a second, and a member needs less.
+fn spent(cluster: &Cluster) -> anyhow::Result<Vec<Spent>> {
+    let of = |member| {
+        let pid = cluster.state(member).1.with_context(|| format!("{member} has ended"))?;
+        let threads = ThreadTime::of_process(pid);
+        let ran = threads.iter().map(|thread| thread.ran).sum::<Duration>();
+        // Not every system counts by thread.
+        let ran = ran.max(Usage::of_process(pid).map_or(Duration::ZERO, |usage| usage.cpu));
+        Ok(Spent { member, pid, ran, turns: threads.iter().map(|thread| thread.turns).sum() })
+    };
+    cluster.members().into_iter().map(of).collect()
 }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 use squall_client::files;
 use squall_cluster::own_name;
@@ -12,17 +13,22 @@ use crate::failure::Failure;
 /// Fields that tell the elements of a list apart.
 const NAMES: [&str; 3] = ["name", "clients", "member"];
 
+/// Reads an earlier report.
+pub fn read<R: DeserializeOwned>(file: &Path) -> Result<R, Failure> {
+    let text = files::text(file).map_err(|error| unusable(file, &error))?;
+    serde_json::from_str(&text).map_err(|error| unusable(file, &error))
+}
+
+fn unusable(file: &Path, error: &dyn std::fmt::Display) -> Failure {
+    let (file, name) = (file.display(), own_name());
+    Failure::error(format!("{file}: {error}; store a run with \"{name} bench ... -o json > FILE\""))
+}
+
 /// Returns a table of the figures that two reports have in common: then, now, and their ratio.
 pub fn table(file: &Path, now: &Value) -> Result<Vec<Vec<String>>, Failure> {
-    let unusable = |error: &dyn std::fmt::Display| {
-        let (file, name) = (file.display(), own_name());
-        Failure::error(format!("{file}: {error}; store a run with \"{name} bench ... -o json > FILE\""))
-    };
-    let text = files::text(file).map_err(|error| unusable(&error))?;
-    let before: Value = serde_json::from_str(&text).map_err(|error| unusable(&error))?;
-    let rows = ratios(&figures(&before), &figures(now));
+    let rows = ratios(&figures(&read(file)?), &figures(now));
     if rows.is_empty() {
-        return Err(unusable(&"it has no figure of this benchmark"));
+        return Err(unusable(file, &"it has no figure of this benchmark"));
     }
     let mut cells = vec![["FIGURE", "THEN", "NOW", "RATIO"].map(str::to_owned).to_vec()];
     cells.extend(rows.into_iter().map(|(name, then, now)| {

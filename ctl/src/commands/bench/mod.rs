@@ -1,5 +1,6 @@
 //! `squall bench`: runs benchmarks, each on its own cluster.
 
+mod all;
 mod baseline;
 mod scale;
 
@@ -57,6 +58,7 @@ impl Shown {
 pub async fn run(args: BenchArgs) -> Result<(), Failure> {
     let shown = &Shown { baseline: args.baseline };
     match args.command {
+        BenchCommand::All(args) => all::run(args, shown.baseline.as_deref()).await,
         BenchCommand::Store(args) => store(args, shown).await,
         BenchCommand::Size(args) => size(args, shown).await,
         BenchCommand::Startup(args) => startup(args, shown).await,
@@ -255,12 +257,21 @@ fn print_startup(report: &startup::Report) {
             seconds.len()
         ));
     }
-    let mut cells = vec![["MEMBER", "CPU", "MEMORY"].map(str::to_owned).to_vec()];
-    cells.extend(report.members.iter().map(|idle| {
-        vec![idle.member.to_string(), format!("{:.2} %", idle.cpu_percent), format!("{:.1} MiB", idle.resident_mib)]
-    }));
-    let cpu: f64 = report.members.iter().map(|idle| idle.cpu_percent).sum();
-    let memory: f64 = report.members.iter().map(|idle| idle.resident_mib).sum();
-    cells.push(vec!["all".to_owned(), format!("{cpu:.2} %"), format!("{memory:.1} MiB")]);
+    if let Some([_, median, _]) = spread(&report.ready_cpu_seconds) {
+        line(&format!("CPU until then: {median:.2} s in the median"));
+    }
+    let row = |name: String, members: &[startup::Idle]| {
+        let sum = |of: fn(&startup::Idle) -> f64| members.iter().map(of).sum::<f64>();
+        vec![
+            name,
+            format!("{:.2} %", sum(|idle| idle.cpu_percent)),
+            format!("{:.1} MiB", sum(|idle| idle.resident_mib)),
+            format!("{:.1} MiB", sum(|idle| idle.proportional_mib)),
+            format!("{:.0}", sum(|idle| idle.wake_ups)),
+        ]
+    };
+    let mut cells = vec![["MEMBER", "CPU", "MEMORY", "OWN SHARE", "WAKE-UPS/S"].map(str::to_owned).to_vec()];
+    cells.extend(report.members.iter().map(|idle| row(idle.member.to_string(), std::slice::from_ref(idle))));
+    cells.push(row("all".to_owned(), &report.members));
     print_cells(&cells, 3);
 }

@@ -60,6 +60,7 @@ fn print(report: &Report) {
     line(&format!("{} of {} writes failed", report.writes.errors, report.writes.errors + report.writes.operations));
     let memory: Vec<String> = report.resident_mib.iter().map(|(role, mib)| format!("{role} {mib:.0} MiB")).collect();
     line(&format!("memory: {}", memory.join(", ")));
+    line(&format!("memory of all before the leaders were killed: {:.0} MiB", report.filled_mib));
 }
 
 #[cfg(test)]

@@ -1,0 +1,198 @@
+//! All benchmarks at the sizes of the manual, each as a table of the `record`.
+
+use std::collections::BTreeMap;
+use std::hint::black_box;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use clap::ValueEnum;
+use squall_cluster::{Options, TimingProfile};
+use tempfile::tempdir;
+
+use crate::bench::load::{Load, median};
+use crate::bench::record::{RATE, Table};
+use crate::bench::startup::Idle;
+use crate::bench::store::{Bench, Target, Workload};
+use crate::bench::{failover, rollout, scale, startup, store, workloads};
+
+/// A benchmark of the manual.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Benchmark {
+    /// A fresh cluster, and an idle one
+    Startup,
+    /// Puts, gets and watches
+    Store,
+    /// The first write after the leader's death
+    Failover,
+    /// 1,000 pods and 10,000
+    Rollout,
+    /// The pods of other workloads beside those of a Deployment
+    Workloads,
+    /// 150,000 objects
+    Size,
+    /// 150,000 pods on 5,000 nodes; it needs 6 GiB
+    Scale,
+    /// The CPU time of a fixed load, counted in that of a fixed computation: quick, and much the same on any machine
+    Cost,
+}
+
+impl Benchmark {
+    /// Returns its name on the command line.
+    #[must_use]
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+
+    /// Measures all its rounds.
+    pub async fn run(self) -> anyhow::Result<Table> {
+        let mut table = Table { name: self.name(), yardsticks: vec![yardstick()], figures: Vec::new() };
+        let rounds = match self {
+            Self::Workloads | Self::Size | Self::Scale => 1,
+            Self::Startup | Self::Store | Self::Failover | Self::Rollout => 3,
+            Self::Cost => 5,
+        };
+        for _ in 0..rounds {
+            Box::pin(self.round(&mut table)).await.with_context(|| format!("measuring {}", self.name()))?;
+            table.yardsticks.push(yardstick());
+        }
+        Ok(table)
+    }
+
+    async fn round(self, table: &mut Table) -> anyhow::Result<()> {
+        match self {
+            Self::Startup => of_startup(table).await,
+            Self::Store => of_store(table).await,
+            Self::Failover => of_failover(table).await,
+            Self::Rollout => of_rollout(table).await,
+            Self::Workloads => of_workloads(table).await,
+            Self::Size => of_size(table).await,
+            Self::Scale => of_scale(table).await,
+            Self::Cost => of_cost(table).await,
+        }
+    }
+}
+
+/// Returns the seconds of a computation that has no code of Squall in it. Like a cluster, it allocates and chases pointers.
+fn yardstick() -> f64 {
+    let once = |_| {
+        let (start, mut random, mut map) = (Instant::now(), fastrand::Rng::with_seed(1), BTreeMap::new());
+        for number in 0..100_000_u32 {
+            map.insert(random.u64(..).to_string(), number);
+        }
+        drop(black_box(map));
+        start.elapsed().as_secs_f64()
+    };
+    let several = || median((0..5).map(once).collect());
+    // A cluster keeps two cores busy, which may be the halves of one.
+    std::thread::scope(|threads| {
+        threads.spawn(several);
+        several()
+    })
+}
+
+fn cluster(nodes: usize, timing: TimingProfile) -> Options {
+    Options { apiservers: 3, controller_managers: 2, timing, ..Options::default() }.with_nodes(nodes)
+}
+
+fn sum(by_role: &BTreeMap<String, f64>) -> f64 {
+    by_role.values().sum()
+}
+
+async fn of_startup(table: &mut Table) -> anyhow::Result<()> {
+    let report = startup::run(&cluster(3, TimingProfile::Fast), 5, Duration::from_secs(5), drop).await?;
+    let idle = |of: fn(&Idle) -> f64| report.members.iter().map(of).sum();
+    table.note("from nothing until every node is ready", "s", median(report.ready_seconds));
+    table.note("CPU until then", "s", median(report.ready_cpu_seconds));
+    table.note("idle: CPU", "% of a core", idle(|member| member.cpu_percent));
+    table.note("idle: a second has", "wake-ups", idle(|member| member.wake_ups));
+    table.note("idle: memory", "MiB", idle(|member| member.proportional_mib));
+    table.note("the same, with shared pages counted for each process", "MiB", idle(|member| member.resident_mib));
+    Ok(())
+}
+
+async fn of_store(table: &mut Table) -> anyhow::Result<()> {
+    let bench = Bench::start(cluster(0, TimingProfile::K8s)).await?;
+    for (name, workload, clients) in [
+        ("puts of one client", Workload::Put, 1),
+        ("puts of 16 clients", Workload::Put, 16),
+        ("puts of 64 clients", Workload::Put, 64),
+        ("puts of 256 clients", Workload::Put, 256),
+        ("linearizable gets of 64 clients", Workload::Get, 64),
+        ("events at 1,000 watchers", Workload::Watch, 1_000),
+    ] {
+        let load = Load { clients, warm_up: Duration::from_millis(500), duration: Duration::from_secs(2) };
+        let options =
+            store::Options { workload, load, target: Target::Leader, connections: 8, value_bytes: 1_024, keys: 1_000 };
+        let report = bench.run(&options).await?;
+        if let Some(error) = report.figures.first_error {
+            bail!("{name}: {error}");
+        }
+        table.note(name, RATE, report.figures.per_second);
+        let cpu = report.members.iter().map(|member| member.cpu_micros_per_operation).sum();
+        table.note(&format!("{name}: CPU of each"), "µs", cpu);
+    }
+    Ok(())
+}
+
+async fn of_failover(table: &mut Table) -> anyhow::Result<()> {
+    let report = failover::run(&cluster(0, TimingProfile::Fast), 7, drop).await?;
+    table.note("the first write after the leader is killed", "ms", median(report.first_write_ms));
+    Ok(())
+}
+
+async fn of_rollout(table: &mut Table) -> anyhow::Result<()> {
+    let small = rollout::run(tempdir()?.path(), &cluster(20, TimingProfile::Fast), 1_000, |_| ()).await?;
+    let large = rollout::creation(tempdir()?.path(), &cluster(200, TimingProfile::Fast), 10_000).await?;
+    for (phase, pods) in small.phases.iter().map(|phase| (phase, "1,000")).chain([(&large, "10,000")]) {
+        table.note(&format!("{} {pods} pods", phase.name), "s", phase.seconds);
+        table.note(&format!("{} {pods} pods: CPU", phase.name), "s", sum(&phase.cpu_seconds));
+    }
+    let created = small.phases.first().context("no pods were created")?;
+    table.note("CPU of 10,000 over that of 1,000", "times", sum(&large.cpu_seconds) / sum(&created.cpu_seconds));
+    table.note("a pod is available after", "writes", created.writes_per_pod);
+    table.note("memory after two rollouts of 1,000", "MiB", small.resident_mib);
+    Ok(())
+}
+
+async fn of_workloads(table: &mut Table) -> anyhow::Result<()> {
+    let (options, all) = (cluster(1_000, TimingProfile::K8s), workloads::Workload::value_variants());
+    let report = workloads::run(tempdir()?.path(), &options, 1_000, all, |_, _| ()).await?;
+    for cost in report.workloads.iter().filter(|cost| cost.workload != workloads::Workload::Deployment) {
+        table.note(&format!("{:?}: time", cost.workload), "of a Deployment's", cost.time_ratio);
+        table.note(&format!("{:?}: CPU", cost.workload), "of a Deployment's", cost.cpu_ratio);
+    }
+    Ok(())
+}
+
+async fn of_size(table: &mut Table) -> anyhow::Result<()> {
+    let report = Bench::start(cluster(0, TimingProfile::K8s)).await?.measure_size(150_000, 2_048).await?;
+    table.note("creation by 32 clients", "s", report.fill_seconds);
+    table.note("memory of an apiserver", "MiB", median(report.resident_mib));
+    table.note("a list of all", "s", report.list_seconds);
+    table.note("a snapshot, until a client has it", "s", report.snapshot_seconds);
+    table.note("writes of 16 clients right after the creation, p99.9", "ms", report.write_p999_ms);
+    table.note("the same while snapshots are taken without pause", "ms", report.write_p999_ms_during_snapshots);
+    table.note("a killed apiserver agrees with the others", "s", report.restart_seconds);
+    table.note("a new one votes", "s", report.new_member_seconds);
+    Ok(())
+}
+
+async fn of_scale(table: &mut Table) -> anyhow::Result<()> {
+    let report = scale::run(tempdir()?.path(), &cluster(5_000, TimingProfile::K8s), 150_000, |_| ()).await?;
+    for phase in &report.phases {
+        table.note(phase.name, "s", phase.seconds);
+    }
+    for (name, measured, limit) in report.objectives() {
+        table.note(&format!("p99 of a {name} (Kubernetes' objective: {limit} ms)"), "ms", measured);
+    }
+    table.note("failed", "writes", report.writes.errors as f64);
+    table.note("memory after the fill", "MiB", report.filled_mib);
+    Ok(())
+}
+
+async fn of_cost(table: &mut Table) -> anyhow::Result<()> {
+    let created = rollout::creation(tempdir()?.path(), &cluster(20, TimingProfile::Fast), 1_000).await?;
+    let yardstick = table.yardsticks.last().context("no yardstick was taken")?.midpoint(yardstick());
+    table.note("CPU of creating 1,000 pods", "yardsticks", sum(&created.cpu_seconds) / yardstick);
+    Ok(())
+}

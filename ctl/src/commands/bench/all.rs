@@ -1,0 +1,57 @@
+//! `squall bench all`: every benchmark in one run.
+
+use std::fs::{self, File};
+use std::io::Read;
+use std::path::Path;
+
+use anyhow::Context;
+use clap::ValueEnum;
+use squall_lab::bench::all::Benchmark;
+use squall_lab::bench::record::Record;
+
+use super::baseline;
+use crate::cli::BenchAllArgs;
+use crate::failure::Failure;
+use crate::output::{line, line_error};
+
+/// Runs the benchmarks and shows each table as soon as it is measured. One that fails does not keep the others from running.
+pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failure> {
+    // A wrong file is refused before minutes are spent.
+    let earlier: Option<Record> = earlier.map(baseline::read).transpose()?;
+    args.write.as_deref().map(page).transpose()?;
+    let (mut record, mut failures) = (Record::default(), Vec::new());
+    for benchmark in Benchmark::value_variants().iter().filter(|one| args.only.is_empty() || args.only.contains(one)) {
+        line_error(&format!("measuring {}", benchmark.name()));
+        let table = match benchmark.run().await {
+            Ok(table) => table,
+            Err(error) => {
+                failures.push(error.into());
+                continue;
+            }
+        };
+        // With JSON, standard output is for the record alone.
+        let show = if args.output.is_some() { line_error } else { line };
+        show(&table.markdown(earlier.as_ref()));
+        if let Some(file) = &args.write {
+            fs::write(file, table.written_into(&page(file)?)).with_context(|| format!("writing {}", file.display()))?;
+        }
+        record.tables.push(table);
+    }
+    if args.output.is_some() {
+        line(&serde_json::to_string_pretty(&record).map_err(Failure::error)?);
+    }
+    for worse in earlier.iter().flat_map(|earlier| record.worse_than(earlier)) {
+        line_error(&format!("warning: {worse}"));
+    }
+    Failure::all(failures)
+}
+
+/// Reads the page that is to be written, or creates an empty one.
+fn page(file: &Path) -> anyhow::Result<String> {
+    let mut text = String::new();
+    let opened = File::options().read(true).append(true).create(true).open(file);
+    opened
+        .and_then(|mut page| page.read_to_string(&mut text))
+        .with_context(|| format!("--write {}", file.display()))?;
+    Ok(text)
+}
