@@ -166,7 +166,7 @@ impl Cluster {
             absent.extend(crowd::ended(&self.folder).unwrap_or_default());
         }
         for (started, member) in absent.iter().enumerate() {
-            if let Err(error) = self.launcher.start(&self.folder, *member) {
+            if let Err(error) = self.launcher.start_absent(&self.folder, *member) {
                 self.end(&absent[..started])?;
                 return Err(error);
             }

@@ -45,6 +45,11 @@ impl Launcher {
     pub fn start(&mut self, folder: &Folder, member: MemberName) -> anyhow::Result<()> {
         let (state, pid) = Signals(folder).state(member);
         ensure!(state == ProcessState::Stopped, "{member} is already running, as process {}", pid.unwrap_or_default());
+        self.start_absent(folder, member)
+    }
+
+    /// Starts a member that the caller has found absent while holding the folder's lock.
+    pub fn start_absent(&mut self, folder: &Folder, member: MemberName) -> anyhow::Result<()> {
         if folder.is_in_crowd(member) {
             return crowd::start(folder, member);
         }

@@ -64,7 +64,9 @@ impl Signals<'_> {
 
     /// Returns the members that are running or paused.
     pub fn alive(self) -> Vec<MemberName> {
-        let members = self.0.members().into_iter();
+        // One search of the machine for all that have no record.
+        let is_deserted = working_in(self.0.path()).is_empty();
+        let members = self.0.members().into_iter().filter(|member| !is_deserted || self.0.record(*member).exists());
         members.filter(|member| self.state(*member).0 != ProcessState::Stopped).collect()
     }
 
@@ -139,8 +141,12 @@ impl Signals<'_> {
 
     /// Ends processes in the folder that do not belong to a current member.
     pub fn end_others(self) -> anyhow::Result<()> {
+        let found = working_in(self.0.path());
+        if found.is_empty() {
+            return Ok(());
+        }
         let known: Vec<_> = self.0.members().into_iter().filter_map(|member| self.process(member)).collect();
-        let found = working_in(self.0.path()).into_iter().map(|found| found.process);
+        let found = found.into_iter().map(|found| found.process);
         found::end(&found.filter(|process| !known.contains(process)).collect::<Vec<_>>())
     }
 
