@@ -22,7 +22,15 @@ fn built() -> Option<PathBuf> {
     }
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go");
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("go-operator");
-    let built = Command::new("go").args(["build", "-o"]).arg(&program).arg("./operator").current_dir(folder).status();
+    // Its libraries take far longer to optimise than it runs.
+    let quickly = ["build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
+    let built = Command::new("go")
+        .envs([("CGO_ENABLED", "0"), ("GOGC", "400")])
+        .args(quickly)
+        .arg(&program)
+        .arg("./operator")
+        .current_dir(folder)
+        .status();
     assert!(built.unwrap().success(), "the operator does not compile");
     Some(program)
 }
