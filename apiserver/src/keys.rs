@@ -17,6 +17,8 @@ pub fn collection(kind: Kind, namespace: &str) -> String {
 
 /// Prefix of the keys of namespaces.
 pub const NAMESPACES: &str = "namespaces/";
+/// Prefix of the keys of Leases.
+pub const LEASES: &str = "leases.coordination.k8s.io/";
 /// Prefix of all fence keys.
 pub const FENCES: &str = "@fence/";
 

@@ -49,7 +49,7 @@ pub struct ExtractArgs {
 /// Makes a snapshot of the state that a journal has at a revision, and summarizes it.
 pub fn extract(args: &ExtractArgs) -> anyhow::Result<SnapshotSummary> {
     let place = || args.journal.display().to_string();
-    let files = squall_journal::list(&args.journal).with_context(place)?;
+    let files = squall_process::journal::list(&args.journal).with_context(place)?;
     ensure!(!files.is_empty(), "{} has no files of a journal", place());
     let state = played(&files, args.revision).with_context(place)?;
     let missing = || format!("{} does not have revision {}", place(), args.revision.unwrap_or_default());

@@ -1,6 +1,5 @@
 //! A complete apiserver: its member and its services, from start to clean shutdown.
 
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::Arc;
@@ -42,16 +41,6 @@ const DRAIN: Duration = Duration::from_secs(2);
 const HEARTBEAT: Duration = Duration::from_millis(100);
 /// Minimum election timeout, if no flag sets it.
 const ELECTION: Duration = Duration::from_millis(250);
-/// Interval for recreating missing initial objects. Kubernetes uses 10 s; the check costs nothing here.
-const RECONCILE: Duration = Duration::from_secs(1);
-/// The shortest interval: many new namespaces are looked after together.
-const PACE: Duration = Duration::from_millis(50);
-/// Interval for recounting quotas, which reads their namespaces' objects. Kubernetes: every 5 min and after deletions.
-const RECOUNT: Duration = Duration::from_secs(10);
-/// Interval for removing expired events.
-const EXPIRE: Duration = Duration::from_secs(60);
-/// Delay after a failed attempt.
-const RETRY: Duration = Duration::from_millis(100);
 
 /// The parts of an apiserver, independent of its machine.
 pub struct Setup {
@@ -184,59 +173,12 @@ where
     tokio::select! {
         () = &mut server => return Ok(()),
         reason = member.stopped() => bail!("raft stopped: {reason}"),
-        never = keep_first_objects(&registry) => match never {},
-        never = keep_quotas(&registry) => match never {},
-        never = expire_events(&registry) => match never {},
-        never = registry.keep_definitions() => match never {},
-        never = registry.keep_contact() => match never {},
+        never = registry.do_chores() => match never {},
         () = stopping.cancelled() => {}
     }
     // The server responds until leadership is handed over. It does not wait for watches, which never end by themselves.
     tokio::select! {
         () = &mut server => Ok(()),
         stopped = tokio::time::timeout(DRAIN, member.stop()) => stopped.context("stopping the member"),
-    }
-}
-
-/// Creates the initial objects as soon as there is a leader, those of a new namespace at once, and recreates deleted ones.
-async fn keep_first_objects(registry: &Registry) -> Infallible {
-    if registry.is_read_only() {
-        return std::future::pending().await;
-    }
-    let mut namespaces = registry.watch_namespaces();
-    loop {
-        namespaces.mark_unchanged();
-        match registry.bootstrap().await {
-            // One member is enough; the others look whether it has done so.
-            Ok(()) if registry.leads() => {
-                tokio::time::sleep(PACE).await;
-                drop(tokio::time::timeout(RECONCILE, namespaces.changed()).await);
-            }
-            Ok(()) => tokio::time::sleep(RECONCILE).await,
-            Err(error) => {
-                tracing::warn!(%error, "could not create the initial objects yet; retrying");
-                tokio::time::sleep(RETRY).await;
-            }
-        }
-    }
-}
-
-/// Removes events that are too old.
-async fn expire_events(registry: &Registry) -> Infallible {
-    loop {
-        tokio::time::sleep(EXPIRE).await;
-        if let Err(error) = registry.expire_events(registry.now()).await {
-            tracing::warn!(%error, "could not remove expired events; retrying");
-        }
-    }
-}
-
-/// Recounts quotas: a change that was in progress when a quota was created is missing from its counts.
-async fn keep_quotas(registry: &Registry) -> Infallible {
-    loop {
-        tokio::time::sleep(RECOUNT).await;
-        if let Err(error) = registry.keep_quotas().await {
-            tracing::warn!(%error, "could not recount the quotas; retrying");
-        }
     }
 }

@@ -34,8 +34,14 @@ impl Rest {
     pub async fn send(&self, method: &str, path: &str, kind: &str, body: &Value) -> anyhow::Result<(u16, Value)> {
         let text = if body.is_null() { String::new() } else { body.to_string() };
         let (code, answer) = self.0.ask(Identity::User, method, path, kind, text.as_bytes()).await?;
-        let body = answer.split_once("\r\n\r\n").map_or("", |(_, body)| body);
-        Ok((code, serde_json::from_str(body).unwrap_or(Value::Null)))
+        let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
+        // JSON has no such line break, so every other line is the length of a chunk.
+        let body = if head.contains("transfer-encoding: chunked") {
+            body.split("\r\n").skip(1).step_by(2).collect()
+        } else {
+            body.to_owned()
+        };
+        Ok((code, serde_json::from_str(&body).unwrap_or(Value::Null)))
     }
 
     /// Reads a path until the answer ends, and returns all of it as text.

@@ -33,18 +33,13 @@ where
     S: Service<Request<B>, Response = Response<Body>, Error = Infallible>,
 {
     if let Some(error) = too_long(&request) {
-        return refusal(&request, &error).into();
+        return refusal(&request).with(error);
     }
     let level = Level::of(caller).filter(|_| !EXEMPT.contains(&request.uri().path()));
     let Some(level) = level else { return answered(service, request).await };
-    let refused = refusal(&request, &Error::too_many_requests("too many requests, please try again later"));
-    let unanswered = if is_read(&request) {
-        refused.clone()
-    } else {
-        let message = "the request was executed, but too many of your answers wait to be read to keep this one";
-        refusal(&request, &Error::timeout(message))
-    };
-    let Some(seat) = fairness.seat(level, caller).await.map(Arc::new) else { return refused.into() };
+    let (refusal, is_read) = (refusal(&request), is_read(&request));
+    let too_many = || Error::too_many_requests("too many requests, please try again later");
+    let Some(seat) = fairness.seat(level, caller).await.map(Arc::new) else { return refusal.with(too_many()) };
     // A connection that becomes a WebSocket keeps it for as long as it is open.
     request.extensions_mut().insert(seat.clone());
     let response = answered(service, request).await;
@@ -53,7 +48,10 @@ where
         Some(room) => response.map(|body| Body::new(Held { body, bytes, share: Arc::new((seat, room)) })),
         // The reason of a failure is short, and says whether the request was executed.
         None if has_failed(&response) => response,
-        None => unanswered.into(),
+        None if is_read => refusal.with(too_many()),
+        None => refusal.with(Error::timeout(
+            "the request was executed, but too many of your answers wait to be read to keep this one",
+        )),
     }
 }
 

@@ -78,7 +78,7 @@ where
 {
     let caller = match caller_of(&serving.registry, connected, &request).await {
         Ok(caller) => caller,
-        Err(error) => return refusal(&request, &error).into(),
+        Err(error) => return refusal(&request).with(error),
     };
     request.extensions_mut().insert(caller.clone());
     // Members stream to each other for as long as they run.

@@ -52,7 +52,7 @@ where
     }
 
     fn call(&mut self, request: Request<B>) -> Self::Future {
-        let refusal = refusal(&request, &Error::internal(PANICKED));
+        let refusal = refusal(&request);
         let place = format!("{} {}", request.method(), request.uri().path());
         let panics = self.panics.clone();
         let answer = Guarded::new(self.inner.call(request));
@@ -61,7 +61,7 @@ where
                 Ok(Ok(answer)) => Ok(answer.map(|body| Body::new(SurvivingBody { body, place, panics }))),
                 Err(panic) => {
                     note(&place, &panic, &panics);
-                    Ok(refusal.into())
+                    Ok(refusal.with(Error::internal(PANICKED)))
                 }
             }
         }

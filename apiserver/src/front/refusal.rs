@@ -8,27 +8,26 @@ use tonic::body::Body;
 
 use crate::{grpc, rest};
 
-/// The answer to a request that is refused.
-#[derive(Clone)]
+/// The way in which a request is refused, if it is.
 pub struct Refusal {
-    error: Error,
     /// `None` for gRPC, which has one form.
     form: Option<rest::Form>,
 }
 
 /// Prepares the refusal of a request.
-pub fn refusal<B>(request: &Request<B>, error: &Error) -> Refusal {
+pub fn refusal<B>(request: &Request<B>) -> Refusal {
     let content_type = request.headers().get(CONTENT_TYPE);
     let is_grpc = content_type.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));
     let form = (!is_grpc).then(|| rest::Form::of(request.uri(), request.headers()));
-    Refusal { error: error.clone(), form }
+    Refusal { form }
 }
 
-impl From<Refusal> for Response<Body> {
-    fn from(refusal: Refusal) -> Self {
-        match refusal.form {
-            None => grpc::status(refusal.error).into_http(),
-            Some(form) => rest::Failure { error: refusal.error, form }.into_response().map(Body::new),
+impl Refusal {
+    /// Returns the answer with this reason.
+    pub fn with(self, error: Error) -> Response<Body> {
+        match self.form {
+            None => grpc::status(error).into_http(),
+            Some(form) => rest::Failure { error, form }.into_response().map(Body::new),
         }
     }
 }

@@ -200,7 +200,8 @@ impl Handlers {
 
     async fn update_here(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         let resource = self.scaled(resource)?;
-        let options = self.creating(&resource, options);
+        let may_create = resource.subresource.is_whole() && resource.kind.info().create_on_update;
+        let options = if may_create { self.creating(&resource, options) } else { self.on_behalf(options) };
         if resource.subresource == Subresource::Scale {
             let scale: Scale = body.message("autoscaling.v1.Scale")?;
             return self.registry.update_scale(&resource, &scale, &options).await;

@@ -79,6 +79,11 @@ impl Output for BreakableFile {
         }
         self.file.sync()
     }
+
+    fn reserve(&mut self, len: usize) -> io::Result<()> {
+        // The mutant's file does not end where its writer believes.
+        if Mutant::NoSync.is_on() { Ok(()) } else { self.file.reserve(len) }
+    }
 }
 
 impl Drop for BreakableFile {

@@ -43,6 +43,9 @@ pub trait Disk: Send + Sync + 'static {
 pub trait Output: Write + Send {
     /// Makes all written data durable.
     fn sync(&mut self) -> io::Result<()>;
+
+    /// Writes zeros behind what has been written. The next writes take their place.
+    fn reserve(&mut self, len: usize) -> io::Result<()>;
 }
 
 /// A few bytes that are replaced in place.

@@ -1,7 +1,7 @@
 //! The disk of this machine.
 
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Read, Write};
+use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 use std::thread;
@@ -36,6 +36,11 @@ impl Write for LocalFile {
 impl Output for LocalFile {
     fn sync(&mut self) -> io::Result<()> {
         self.0.sync_data()
+    }
+
+    fn reserve(&mut self, len: usize) -> io::Result<()> {
+        let end = self.0.stream_position()?;
+        self.0.write_all_at(&vec![0; len], end)
     }
 }
 
@@ -87,7 +92,9 @@ impl Disk for LocalDisk {
     }
 
     fn append(&self, path: &Path) -> io::Result<Box<dyn Output>> {
-        Ok(Box::new(LocalFile(OpenOptions::new().append(true).open(path)?)))
+        let mut file = OpenOptions::new().write(true).open(path)?;
+        file.seek(SeekFrom::End(0))?;
+        Ok(Box::new(LocalFile(file)))
     }
 
     fn note(&self, path: &Path) -> io::Result<Box<dyn Note>> {

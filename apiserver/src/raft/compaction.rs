@@ -1,12 +1,10 @@
-//! Decides when a snapshot is due: when the log since the last one is a good part of what the next one has to write.
+//! Decides when a snapshot is due: when the log since the last one is as long as what the next one has to write.
 //! Counting bytes avoids rewriting a large state for a small log, and keeping a long log in memory for a small state.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::Notify;
 
-/// Beyond the minimum, a snapshot is due when the log reaches this fraction (1/4) of the last snapshot's size.
-const PART: u64 = 4;
 /// Overhead of an entry beyond its command, in memory and on disk.
 const ENTRY_BYTES: u64 = 100;
 
@@ -54,7 +52,7 @@ impl Compaction {
 const STAGGERS: u64 = 3;
 
 fn due_at(least: u64, snapshot: u64, stagger: u64) -> u64 {
-    let wanted = least.max(snapshot / PART);
+    let wanted = least.max(snapshot);
     wanted.saturating_add((wanted / 6).saturating_mul(stagger))
 }
 
@@ -65,8 +63,8 @@ mod tests {
     #[test]
     fn a_large_state_waits_for_a_longer_log() {
         assert_eq!(due_at(600, 0, 0), 600);
-        assert_eq!(due_at(600, 600 * PART, 0), 600);
-        assert_eq!(due_at(600, 1_200 * PART, 0), 1_200);
+        assert_eq!(due_at(600, 600, 0), 600);
+        assert_eq!(due_at(600, 1_200, 0), 1_200);
         assert_eq!([1, 2].map(|stagger| due_at(600, 0, stagger)), [700, 800]);
     }
 

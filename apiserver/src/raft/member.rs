@@ -8,9 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow};
 use openraft::async_runtime::watch::WatchReceiver;
-use openraft::error::{LinearizableReadError, RaftError};
 use openraft::impls::BasicNode;
-use openraft::raft::ReadPolicy;
 use squall_api::timing::later;
 use tokio::time::Instant;
 
@@ -20,9 +18,11 @@ use super::in_flight::InFlight;
 use super::log::{CANNOT_RECOVER, LogStorage};
 use super::machine::StateMachine;
 use super::network::Links;
+use super::pace::Pace;
 use super::peers::Peers;
 use super::promises;
 use super::propose::{self, Proposals};
+use super::reads::{self, Reads};
 use super::snapshot::SnapshotFolder;
 use super::tasks;
 use super::types::{Leadership, LogId, Raft};
@@ -83,6 +83,7 @@ struct Inner {
     snapshots: SnapshotFolder,
     in_flight: InFlight,
     proposals: Proposals,
+    reads: Reads,
     metrics: Arc<Metrics>,
     /// Stays locked as long as this lives.
     folder: DataFolder,
@@ -115,9 +116,12 @@ impl Member {
             tokio::spawn(tasks::found(raft.clone(), founders, patience));
         }
         tokio::spawn(tasks::compact(raft.clone(), compaction, log, config.log.kept_bytes));
+        let pace = Pace { heartbeat: config.heartbeat, election: config.election };
+        tokio::spawn(pace.keep(raft.clone()));
         tokio::spawn(tasks::count_leaders(raft.clone(), metrics.leader_changes.clone()));
         let (in_flight, proposals, folder) = (InFlight::new(), propose::proposals(), config.folder);
-        Ok(Self { inner: Arc::new(Inner { raft, view, peers, snapshots, in_flight, proposals, metrics, folder }) })
+        let inner = Inner { raft, view, peers, snapshots, in_flight, proposals, reads: reads::none(), metrics, folder };
+        Ok(Self { inner: Arc::new(inner) })
     }
 
     /// Returns the state that this member has applied.
@@ -175,66 +179,47 @@ impl Member {
     /// Returns the member's current status.
     #[must_use]
     pub fn status(&self) -> MemberStatus {
-        let metrics = self.inner.raft.metrics().borrow_watched().clone();
+        let metrics = self.inner.raft.server_metrics().borrow_watched().clone();
+        let last_log_index = self.inner.raft.metrics().borrow_watched().last_log_index;
         let membership = metrics.membership_config.membership();
         let voters = membership.voter_ids().filter_map(|id| Some((id, membership.get_node(&id)?.addr.clone())));
         MemberStatus {
             id: metrics.id,
             leader: metrics.current_leader,
-            term: metrics.current_term,
-            last_log_index: metrics.last_log_index.unwrap_or(0),
+            term: metrics.vote.leader_id.term,
+            last_log_index: last_log_index.unwrap_or(0),
             // Readers see this state; openraft's own index lags behind it.
             applied_index: *self.inner.view.watch_applied().borrow(),
             voters: voters.collect(),
         }
     }
 
-    /// Whether a quorum is reachable. Asks only once; requests retry.
-    pub async fn is_in_touch(&self, deadline: Instant) -> bool {
-        let asked = async {
-            match self.leader_elsewhere() {
-                None => self.read_index_here().await,
-                Some(address) => self.read_index_there(&address, deadline).await,
-            }
-        };
-        matches!(tokio::time::timeout_at(deadline, asked).await, Ok(Ok(_)))
+    /// Whether this member leads, as far as it knows.
+    #[must_use]
+    pub fn leads(&self) -> bool {
+        let leadership = self.inner.raft.server_metrics();
+        let known = leadership.borrow_watched();
+        known.current_leader == Some(known.id)
     }
 
-    /// Waits until this member has applied everything that was acknowledged before the call.
-    pub async fn read_barrier(&self, deadline: Instant) -> Result<(), ProposeError> {
-        let mut last = "no leader is known".to_owned();
+    /// Returns a wait that ends when the leader or the members are others than at the time of this call.
+    pub fn regrouped(&self) -> impl Future<Output = ()> + use<> {
         let mut leadership = self.inner.raft.server_metrics();
-        while Instant::now() < deadline {
-            // Any change from here on ends the wait below.
-            drop(leadership.borrow_and_update());
-            let attempt = match self.leader_elsewhere() {
-                None => self.read_index_here().await,
-                Some(address) => self.read_index_there(&address, deadline).await,
-            };
-            match attempt {
-                Ok(index) => return self.wait_applied(index, deadline).await,
-                Err(ProposeError::Stopped(reason)) => return Err(ProposeError::Stopped(reason)),
-                Err(error) => last = error.to_string(),
+        drop(leadership.borrow_and_update());
+        async move {
+            if leadership.changed().await.is_err() {
+                // Raft has stopped, and the process ends for that reason.
+                std::future::pending::<()>().await;
             }
-            wait_for_news(&mut leadership, deadline).await?;
         }
-        Err(ProposeError::Unavailable(format!("no quorum answered in time: {last}")))
+    }
+
+    pub(super) fn reads(&self) -> &Reads {
+        &self.inner.reads
     }
 
     pub(super) fn in_flight(&self) -> &InFlight {
         &self.inner.in_flight
-    }
-
-    /// Returns the index up to which a read must wait, if this member is the leader and a quorum confirms it.
-    pub(super) async fn read_index_here(&self) -> Result<u64, ProposeError> {
-        match self.inner.raft.get_read_log_id(ReadPolicy::ReadIndex).await {
-            Ok((read, _)) => Ok(read.index()),
-            Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
-                Err(ProposeError::NotLeader(forward.leader_id))
-            }
-            Err(RaftError::APIError(error)) => Err(ProposeError::Unavailable(error.to_string())),
-            Err(RaftError::Fatal(fatal)) => Err(ProposeError::Stopped(fatal.to_string())),
-        }
     }
 
     pub(super) async fn wait_applied(&self, index: u64, deadline: Instant) -> Result<(), ProposeError> {
@@ -248,6 +233,9 @@ impl Member {
 
     /// Waits until raft stops by itself, for example after a disk error, and returns the reason.
     pub async fn stopped(&self) -> String {
+        // The metrics would wake this with each write. Both end with raft.
+        let mut leadership = self.inner.raft.server_metrics();
+        while leadership.changed().await.is_ok() {}
         let mut metrics = self.inner.raft.metrics();
         loop {
             if let Err(fatal) = &metrics.borrow_watched().running_state {

@@ -3,8 +3,8 @@
 //! From the bottom up: `types` and `codec` define entries, `log` keeps entries on disk, `snapshot` stores whole states,
 //! `machine` applies entries to the store, and `compaction` decides when a snapshot is due. `network` and `service` are
 //! the two ends of a link between members, `pipe` is the stream on it, and `takeover` replaces a leader whose stream
-//! breaks. `member` is what the rest of the apiserver uses; `propose` is the way of its writes, and
-//! `in_flight` bounds them.
+//! breaks. `member` is what the rest of the apiserver uses; `propose` is the way of its writes, `in_flight` bounds them,
+//! and `reads` is what a read waits for.
 
 mod backup;
 mod check;
@@ -22,10 +22,14 @@ mod machine;
 mod member;
 mod membership;
 mod network;
+mod notices;
+mod pace;
 mod peers;
 mod pipe;
 mod promises;
 mod propose;
+mod reads;
+mod rounds;
 mod service;
 mod snapshot;
 mod takeover;

@@ -21,6 +21,7 @@ use squall_proto::squall::raft::v1 as proto;
 use squall_proto::squall::raft::v1::raft_client::RaftClient;
 use tonic::transport::Channel;
 
+use super::notices::{self, Haste};
 use super::peers::Peers;
 use super::pipe::{Exchange, Pipe};
 use super::snapshot;
@@ -50,7 +51,7 @@ impl RaftNetworkFactory<TypeConfig> for Links {
 
     async fn new_client(&mut self, _target: u64, node: &BasicNode) -> Link {
         let client = self.peers.client(&node.addr).map_err(|error| error.to_string());
-        Link { client, idle: None, disk: self.disk.clone() }
+        Link { client, idle: None, haste: self.peers.haste().clone(), disk: self.disk.clone() }
     }
 }
 
@@ -60,6 +61,7 @@ pub struct Link {
     client: Result<RaftClient<Channel>, String>,
     /// The stream of the last exchange, if it ended cleanly.
     idle: Option<Pipe>,
+    haste: Haste,
     disk: Arc<dyn Disk>,
 }
 
@@ -121,7 +123,7 @@ impl RaftNetworkV2<TypeConfig> for Link {
             // After an error, openraft waits before it yields the next request. Waiting for that request first avoids
             // retrying an unreachable member in a tight loop.
             let Some(first) = input.next().await else { return Ok(stream::empty().boxed()) };
-            let input = stream::iter([first]).chain(input);
+            let input = notices::merged(stream::iter([first]).chain(input), self.haste.clone()).boxed();
             let pipe = match self.idle.take().filter(Pipe::is_open) {
                 Some(pipe) => pipe,
                 None => within(option.soft_ttl(), Pipe::open(self.client()?)).await?,

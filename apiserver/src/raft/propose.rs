@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::codec;
 use super::in_flight::Share;
 use super::member::{Member, ProposeError, wait_for_news};
+use super::rounds::Rounds;
 use super::traced;
 use crate::metrics;
 use crate::store::{Outcome, Transaction};
@@ -26,11 +27,14 @@ const MARGIN: Duration = Duration::from_millis(50);
 type Proposed = Result<(Outcome, u64), ProposeError>;
 
 /// The transactions that have not been proposed yet, each with its caller's deadline.
-pub type Proposals = Arc<Batcher<(Transaction, Instant), Proposed>>;
+pub struct Proposals {
+    waiting: Arc<Batcher<(Transaction, Instant), Proposed>>,
+    rounds: Rounds,
+}
 
 /// Returns no proposals.
 pub fn proposals() -> Proposals {
-    Batcher::new(BOUNDS)
+    Proposals { waiting: Batcher::new(BOUNDS), rounds: Rounds::default() }
 }
 
 fn bytes_of(transaction: &Transaction) -> usize {
@@ -82,7 +86,8 @@ impl Member {
     async fn propose_once(&self, transaction: Transaction, deadline: Instant) -> Proposed {
         let (member, bytes) = (self.clone(), bytes_of(&transaction));
         let send = move |batch| member.clone().propose_batch(batch);
-        let submitted = self.proposals().submit((transaction, deadline), bytes, send);
+        self.proposals().rounds.next().await;
+        let submitted = self.proposals().waiting.submit((transaction, deadline), bytes, send);
         match tokio::time::timeout_at(deadline, submitted).await {
             Ok(Some(proposed)) => proposed,
             Ok(None) => Err(ProposeError::Unavailable("the proposal was given up".to_owned())),
@@ -95,9 +100,10 @@ impl Member {
         let deadline = deadline.checked_sub(MARGIN).unwrap_or(deadline);
         let (transactions, answers): (Vec<_>, Vec<_>) =
             batch.into_iter().map(|pending| (pending.item.0, pending.answer)).unzip();
+        let _round = self.proposals().rounds.begin();
         let proposed = match self.leader_elsewhere() {
             None => self.propose_here(transactions, deadline).await,
-            Some(address) => self.propose_there(&address, transactions, deadline).await,
+            Some(address) => Box::pin(self.propose_there(&address, transactions, deadline)).await,
         };
         for (place, answer) in answers.into_iter().enumerate() {
             let missing = || ProposeError::Unavailable("the leader returned no result".to_owned());

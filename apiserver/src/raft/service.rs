@@ -147,6 +147,7 @@ impl RaftApi for RaftService {
             .collect::<Result<Vec<_>, _>>()
             .map_err(bad)?;
         transactions.iter().try_for_each(check::transaction).map_err(bad)?;
+        self.member.peers().haste().note();
         let deadline = later(Instant::now(), PATIENCE);
         let proposed = self.member.propose_here(transactions, deadline).await;
         let (outcomes, applied_index) = proposed.map_err(|error| match error {

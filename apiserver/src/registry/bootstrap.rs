@@ -48,8 +48,7 @@ impl Registry {
     /// Whether this member leads.
     #[must_use]
     pub fn leads(&self) -> bool {
-        let status = self.member().status();
-        status.leader == Some(status.id)
+        self.member().leads()
     }
 
     /// Creates missing initial objects. All members do this; an object that already exists is not an error.
@@ -57,13 +56,9 @@ impl Registry {
     /// The binding of administrators comes last: `has_begun` looks for it.
     pub async fn bootstrap(&self) -> Result<(), Error> {
         self.create_absent(NAMESPACES.map(|name| Object::from(namespace(name)))).await?;
-        if !self.is_bare {
-            self.furnish_namespaces().await?;
-        }
-        self.create_if_absent(tracked_tokens(self.now()).into()).await?;
-        self.announce().await?;
         let storage = self.missing_storage().await?;
-        self.create_absent(first_roles().into_iter().chain(first_classes()).chain(storage)).await?;
+        let plain = [tracked_tokens(self.now()).into()].into_iter().chain(first_roles()).chain(first_classes());
+        tokio::try_join!(self.furnish_namespaces(), self.announce(), self.create_absent(plain.chain(storage)))?;
         self.inner.has_storage.store(true, Ordering::Relaxed);
         self.create_if_absent(administrators().into()).await
     }
@@ -117,6 +112,9 @@ impl Registry {
 
     /// Creates the contents of every namespace: the service account that pods run as, and the CA that they trust.
     async fn furnish_namespaces(&self) -> Result<(), Error> {
+        if self.is_bare {
+            return Ok(());
+        }
         let state = self.member().view().state();
         for (_, entry) in state.range(&keys::collection(Kind::Namespace, "")) {
             let namespace = super::decode_stored(Kind::Namespace, entry)?;
@@ -149,12 +147,11 @@ impl Registry {
 
     async fn create_if_absent(&self, object: Object) -> Result<(), Error> {
         let mut resource = ResourceRef::object(object.kind(), &object.meta().namespace, &object.meta().name);
-        // This member's own state is cheap to read.
-        if self.get(&resource, "0").await.is_ok() {
+        if self.member().view().state().get(&resource.key()?).is_some() {
             return Ok(());
         }
         resource.name.clear();
-        match self.create(&resource, Decoded { object, warnings: Vec::new() }, &by_server()).await {
+        match Box::pin(self.create(&resource, Decoded { object, warnings: Vec::new() }, &by_server())).await {
             Err(error) if error.is(Reason::AlreadyExists) => Ok(()),
             // An existing service holds its own address.
             Err(error) if error.is(Reason::Invalid) && resource.kind == Kind::Service => Ok(()),

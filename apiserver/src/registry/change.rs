@@ -287,7 +287,7 @@ impl Registry {
             new.version().filter(|_| !remove).map(|version| at(&definition_key(new.kind()), version.revision()));
         change.compares.extend(rules);
         let guards = change.compares.len();
-        change.writes.extend(super::fence::put(&new).filter(|_| !remove));
+        change.writes.extend(super::fence::put(old.as_ref(), &new).filter(|_| !remove));
         claims.add_to(&mut change);
         for (read, written) in &beside {
             let key = keys::object(read.kind(), &read.meta().namespace, &read.meta().name);

@@ -13,6 +13,8 @@ use super::Registry;
 
 /// Interval between quorum checks.
 const PERIOD: Duration = Duration::from_millis(500);
+/// While committed entries arrive, they show the quorum, and only one in so many checks is made.
+const RARELY: u32 = 4;
 /// Timeout of a quorum check.
 const LIMIT: Duration = Duration::from_millis(700);
 /// Number of failed checks after which the quorum is unreachable. An election takes less time.
@@ -32,9 +34,15 @@ impl Default for Contact {
 impl Registry {
     /// Checks repeatedly whether a quorum is reachable.
     pub async fn keep_contact(&self) -> Infallible {
-        let mut silences = 0_u32;
+        let (mut silences, mut applied) = (0_u32, self.member().view().watch_applied());
         loop {
-            tokio::time::sleep(PERIOD).await;
+            for _ in 0..RARELY {
+                applied.mark_unchanged();
+                tokio::time::sleep(PERIOD).await;
+                if silences > 0 || !applied.has_changed().unwrap_or(false) {
+                    break;
+                }
+            }
             let answers = self.member().is_in_touch(later(Instant::now(), LIMIT)).await;
             silences = if answers { 0 } else { silences.saturating_add(1) };
             let lost = silences >= SILENCES;

@@ -17,7 +17,7 @@ use crate::keys;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::{Revision, State};
 
-/// How long to wait for objects that something else holds, and for a change of the leader.
+/// How long to wait for objects that something else holds.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The definitions by name, each with the revision at which it was read.
@@ -34,19 +34,16 @@ impl Registry {
     /// predecessor has left.
     pub async fn keep_definitions(&self) -> Infallible {
         let mut changes = self.member().view().watch_collection(&keys::collection(Kind::CustomResourceDefinition, ""));
-        let (mut known, mut is_done) = (Definitions::new(), false);
+        let mut known = Definitions::new();
         loop {
             // Any change from here on ends the wait below.
-            let _ = *changes.borrow_and_update();
-            let status = self.member().status();
-            let leads = status.leader == Some(status.id) && !self.is_read_only();
-            if leads && !is_done {
-                is_done = self.settle_definitions(&mut known).await;
-            }
-            match tokio::time::timeout(PAUSE, changes.changed()).await {
-                Ok(Ok(())) => is_done = false,
-                Ok(Err(_)) => return std::future::pending().await,
-                Err(_) => is_done &= leads,
+            changes.mark_unchanged();
+            let regrouped = self.member().regrouped();
+            let is_done = !self.leads() || self.is_read_only() || self.settle_definitions(&mut known).await;
+            tokio::select! {
+                Ok(()) = changes.changed() => {}
+                () = regrouped => {}
+                () = tokio::time::sleep(PAUSE), if !is_done => {}
             }
         }
     }

@@ -24,9 +24,8 @@ const STEP: usize = 500;
 impl Registry {
     /// Removes expired events, if this member leads. Returns how many.
     pub async fn expire_events(&self, now: Timestamp) -> Result<usize, Error> {
-        let status = self.member().status();
         let mut removed = 0_usize;
-        if status.leader != Some(status.id) {
+        if !self.leads() {
             return Ok(removed);
         }
         let state = self.member().view().state();

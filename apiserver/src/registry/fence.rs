@@ -13,9 +13,11 @@ fn of(object: &Object) -> Option<Election> {
     (lease.metadata.namespace != "kube-node-lease").then(|| election(lease))
 }
 
-/// Records the election that an object stands for, if it stands for one.
-pub(super) fn put(object: &Object) -> Option<Write> {
-    of(object).map(|won| Write { key: key(&won), value: Some(value(&won)) })
+/// Records the election that an object stands for, if it stands for another one than before. A renewal does not.
+pub(super) fn put(old: Option<&Object>, new: &Object) -> Option<Write> {
+    of(new)
+        .filter(|won| old.and_then(of).as_ref() != Some(won))
+        .map(|won| Write { key: key(&won), value: Some(value(&won)) })
 }
 
 /// Requires that the election is the latest one.

@@ -4,11 +4,13 @@
 //! through the loop in `change`: read, decide, charge, write, retry. `write` and `evict` are the verbs, as pure decisions.
 //! `ownership` records who wrote a field, `service` adds the claims of services, and `quota` the cost. `grants` are the
 //! stored roles, `definitions` the custom kinds, which `establishing` brings into use. `transaction` is
-//! what the store executes: `fence` lets only elected leaders write, and `repeated` answers repeated requests. `bootstrap` creates the initial objects, and `contact` detects a lost quorum.
+//! what the store executes: `fence` lets only elected leaders write, and `repeated` answers repeated requests.
+//! Among the `chores`, `bootstrap` creates the initial objects, and `contact` detects a lost quorum.
 
 mod accounts;
 mod bootstrap;
 mod change;
+mod chores;
 mod classes;
 mod contact;
 mod definitions;
@@ -21,6 +23,7 @@ mod freshness;
 mod grants;
 mod ownership;
 mod page;
+mod pinned;
 mod quota;
 mod read;
 mod repeated;
@@ -100,6 +103,7 @@ struct Inner {
     grants: grants::Known,
     definitions: definitions::Known,
     contact: contact::Contact,
+    pinned: pinned::Pinned,
 }
 
 impl Registry {
@@ -127,6 +131,7 @@ impl Registry {
                 grants: grants::Known::default(),
                 definitions: definitions::Known::default(),
                 contact: contact::Contact::default(),
+                pinned: pinned::Pinned::default(),
             }),
             heavy: None,
             tokens: None,

@@ -17,6 +17,9 @@ pub struct Continuation {
     rv: Revision,
     /// First remaining key, without the prefix of its collection.
     start: String,
+    /// Number of remaining objects: to count them for each page would make a list quadratic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    left: Option<usize>,
 }
 
 impl Continuation {
@@ -24,13 +27,25 @@ impl Continuation {
     #[must_use]
     pub fn after(key: &str, revision: Revision) -> Self {
         // The smallest key that is greater.
-        Self { v: VERSION.to_owned(), rv: revision, start: format!("{key}\0") }
+        Self { v: VERSION.to_owned(), rv: revision, start: format!("{key}\0"), left: None }
+    }
+
+    /// Returns the same start, after which so many objects remain.
+    #[must_use]
+    pub fn leaving(self, left: Option<usize>) -> Self {
+        Self { left, ..self }
+    }
+
+    /// Returns the number of remaining objects, if they have been counted.
+    #[must_use]
+    pub fn left(&self) -> Option<usize> {
+        self.left
     }
 
     /// Returns the same start in the most recent state at the time of the request.
     #[must_use]
     pub fn inconsistent(&self) -> Self {
-        Self { rv: 0, ..self.clone() }
+        Self { rv: 0, left: None, ..self.clone() }
     }
 
     /// Returns the revision; `None` for the most recent one.

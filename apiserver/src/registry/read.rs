@@ -235,7 +235,7 @@ impl Registry {
 
     /// Lists a collection.
     pub async fn list(&self, selection: &Selection, options: &ListOptions<'_>) -> Result<Listing, Error> {
-        let (state, start) = self.list_state(selection, options).await?;
+        let (state, start, left) = self.list_state(selection, options).await?;
         Self::confirm(&state, &selection.served)?;
         let mut listing = Listing {
             served: selection.served.clone(),
@@ -269,8 +269,11 @@ impl Registry {
             }
             if listing.entries.len() == limit || (bytes > options.max_bytes && !listing.entries.is_empty()) {
                 let after = last.strip_prefix(&selection.prefix).unwrap_or(last);
-                listing.next = Some(Continuation::after(after, state.revision()));
-                listing.remaining = selection.is_everything().then(|| range.count().saturating_add(1));
+                let counted = left.map(|left| left.saturating_sub(listing.entries.len()));
+                listing.remaining =
+                    selection.is_everything().then(|| counted.unwrap_or_else(|| range.count().saturating_add(1)));
+                listing.next = Some(Continuation::after(after, state.revision()).leaving(listing.remaining));
+                self.inner.pinned.pin(&state, Instant::now());
                 break;
             }
             bytes = bytes.saturating_add(entry.value.len());
@@ -291,28 +294,31 @@ impl Registry {
         Ok(selection.labels.matches(&object.meta().labels) && selection.fields.matches(&object))
     }
 
-    /// Returns the state of a list, and the key at which the list starts.
+    /// Returns the state of a list, the key at which the list starts, and how many objects are left if that is known.
     async fn list_state(
         &self,
         selection: &Selection,
         options: &ListOptions<'_>,
-    ) -> Result<(Arc<State>, String), Error> {
+    ) -> Result<(Arc<State>, String, Option<usize>), Error> {
         let versions = &options.versions;
         let freshness = Freshness::of_list(versions, options.limit)?;
         if versions.continue_token.is_empty() {
-            return Ok((self.listed_state(freshness, options).await?, selection.prefix.clone()));
+            return Ok((self.listed_state(freshness, options).await?, selection.prefix.clone(), None));
         }
         if !matches!(versions.version, "" | "0") {
             return Err(Error::bad_request("specifying resource version is not allowed when using continue"));
         }
         let page = Continuation::parse(versions.continue_token)?;
         let start = format!("{}{}", selection.prefix, page.start());
+        if let Some(state) = page.revision().and_then(|revision| self.inner.pinned.get(revision)) {
+            return Ok((state, start, page.left()));
+        }
         let freshness = page.revision().map_or(Freshness::MostRecent, Freshness::Exact);
         let state = self.listed_state(freshness, options).await.map_err(|error| match error.is(Reason::Expired) {
             true => Error::expired_continue(&page.inconsistent().token()),
             false => error,
         })?;
-        Ok((state, start))
+        Ok((state, start, page.left()))
     }
 }
 

@@ -13,6 +13,12 @@ use squall_api::Kind;
 
 use crate::scan;
 
+/// The collection, the sort, the name and the value of a term.
+type Meaning<'a> = (&'a str, &'a str, &'a str, &'a str);
+
+const LABEL: &str = "label";
+const FIELD: &str = "field";
+
 /// A property by which objects of a collection can be found.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Term(u64);
@@ -21,16 +27,16 @@ impl Term {
     /// The object has a label with this key and value.
     #[must_use]
     pub fn label(collection: &str, key: &str, value: &str) -> Self {
-        Self::of((collection, "label", key, value))
+        Self::of((collection, LABEL, key, value))
     }
 
     /// A field of the object has this value.
     #[must_use]
     pub fn field(collection: &str, name: &str, value: &str) -> Self {
-        Self::of((collection, "field", name, value))
+        Self::of((collection, FIELD, name, value))
     }
 
-    fn of(meaning: (&str, &str, &str, &str)) -> Self {
+    fn of(meaning: Meaning<'_>) -> Self {
         // The hash is the same in every process, but nothing depends on that: indexes are not stored.
         let mut hasher = DefaultHasher::new();
         meaning.hash(&mut hasher);
@@ -47,7 +53,12 @@ pub(super) struct Index {
 impl Index {
     /// Updates the index after a change of the value at a key.
     pub(super) fn change(&mut self, key: &Arc<str>, old: Option<&[u8]>, new: Option<&[u8]>) {
-        let (old, new) = (terms(key, old), terms(key, new));
+        let Some((collection, kind)) = collection_of(key) else { return };
+        let (old, new) = (meanings(collection, kind, old), meanings(collection, kind, new));
+        if old == new {
+            return;
+        }
+        let [old, new] = [old, new].map(|meanings| meanings.into_iter().map(Term::of).collect::<BTreeSet<_>>());
         for gone in old.difference(&new) {
             self.keys.remove(&(*gone, key.clone()));
         }
@@ -84,19 +95,15 @@ impl Index {
     }
 }
 
-/// Returns the terms of a value. Anything that is not an object or cannot be decoded has none: reading it fails anyway.
-fn terms(key: &str, value: Option<&[u8]>) -> BTreeSet<Term> {
-    let mut terms = BTreeSet::new();
-    let (Some(value), Some((collection, kind))) = (value, collection_of(key)) else { return terms };
-    let _ = scan::for_each_label(value, |key, value| {
-        terms.insert(Term::label(collection, key, value));
-    });
+/// Returns what the terms of an object mean. One that cannot be decoded has none: reading it fails anyway.
+fn meanings<'a>(collection: &'a str, kind: Option<Kind>, value: Option<&'a [u8]>) -> Vec<Meaning<'a>> {
+    let mut meanings = Vec::new();
+    let Some(value) = value else { return meanings };
+    let _ = scan::for_each_label(value, |key, value| meanings.push((collection, LABEL, key, value)));
     for field in kind.into_iter().flat_map(scan::fields).filter(|field| field.indexed) {
-        if let Ok(text) = field.read(value) {
-            terms.insert(Term::field(collection, field.name, text));
-        }
+        meanings.extend(field.read(value).map(|text| (collection, FIELD, field.name, text)));
     }
-    terms
+    meanings
 }
 
 /// Returns the collection of an object, `deployments.apps`, and its kind if that is built in. Others are custom: their

@@ -19,8 +19,8 @@ fn collection_of(key: &str) -> &str {
     key.split_once('/').map_or(key, |(collection, _)| collection)
 }
 
-/// Returns what to report of a change: its key and revision. The store's own notes, whose keys begin with `@`, are written
-/// again and again with the same value, which is no news.
+/// Returns what to report of a change: its key and revision. The store's own notes, whose keys begin with `@`, may be written
+/// again with the same value, which is no news.
 pub fn of(change: &Change) -> Option<(Arc<str>, Revision)> {
     let is_new = || change.previous.as_ref().map(|entry| &entry.value) != change.value.as_ref();
     (!change.key.starts_with('@') || is_new()).then(|| (change.key.clone(), change.revision))

@@ -100,8 +100,10 @@ impl State {
 
     /// Deleting a key that does not exist is no change.
     fn write(&mut self, write: Write, author: &Bytes) -> Option<Change> {
-        let key: Arc<str> = write.key.into();
-        let previous = self.entries.get(&key).cloned();
+        let (key, previous) = match self.entries.get_key_value(write.key.as_str()) {
+            Some((key, entry)) => (key.clone(), Some(entry.clone())),
+            None => (write.key.into(), None),
+        };
         if write.value.is_none() && previous.is_none() {
             return None;
         }
@@ -174,6 +176,13 @@ impl State {
     ) -> Box<dyn Iterator<Item = (&'a str, &'a Entry)> + Send + 'a> {
         if groups.is_empty() {
             return Box::new(self.range_from(prefix, start));
+        }
+        if let [group] = groups
+            && let [term] = group.as_slice()
+        {
+            // Nothing to choose or to merge, so a page reads no more than it shows.
+            let keys = self.index.keys(*term, prefix, start);
+            return Box::new(keys.filter_map(|key| Some((key.as_ref(), self.entries.get(key)?))));
         }
         let keys = self.index.candidates(groups, prefix, start);
         let entries = keys.into_iter().filter_map(|key| self.entries.get_key_value(&key));

@@ -14,6 +14,7 @@ use super::news::{self, News};
 use super::requests::Requests;
 use super::state::State;
 use super::transaction::Revision;
+use crate::keys;
 
 /// Number of transactions for which the checksum of the state is kept.
 const RECENT_HASHES: usize = 512;
@@ -33,6 +34,8 @@ pub struct View {
     recent_hashes: Mutex<VecDeque<(Revision, u64)>>,
     revision: watch::Sender<Revision>,
     news: News,
+    /// The revision of the last change of anything but a Lease.
+    activity: watch::Sender<Revision>,
     /// Grows now and then, long before the history forgets what came after the last time.
     pace: watch::Sender<u64>,
     unpaced: AtomicUsize,
@@ -49,6 +52,7 @@ impl View {
             history: Mutex::new(History::resumed(changes, state.revision(), HISTORY_BYTES)),
             revision: watch::Sender::new(state.revision()),
             news: News::default(),
+            activity: watch::Sender::new(state.revision()),
             pace: watch::Sender::default(),
             unpaced: AtomicUsize::new(0),
             applied_index: watch::Sender::new(applied_index),
@@ -111,6 +115,12 @@ impl View {
         self.revision.subscribe()
     }
 
+    /// Returns a signal for each change but those of Leases, which an idle cluster renews all the time.
+    #[must_use]
+    pub fn watch_activity(&self) -> watch::Receiver<Revision> {
+        self.activity.subscribe()
+    }
+
     /// Returns the revision of the last change of a collection, with a signal when it grows. The key is any in it.
     ///
     /// A reader of the state's revision finds every change up to that one reported here afterwards.
@@ -146,6 +156,9 @@ impl View {
         self.news.notify(&reported);
         self.state.store(Arc::new(state));
         self.revision.send_replace(revision);
+        if let Some((_, revision)) = reported.iter().rfind(|(key, _)| !key.starts_with(keys::LEASES)) {
+            self.activity.send_replace(*revision);
+        }
         self.applied_index.send_replace(applied_index);
         if self.unpaced.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes) >= PACE_BYTES {
             self.unpaced.store(0, Ordering::Relaxed);
@@ -163,8 +176,10 @@ impl View {
     pub fn replace(&self, state: State, requests: Requests, changes: Vec<Change>, applied_index: u64) {
         *self.requests() = requests;
         *self.history() = History::resumed(changes, state.revision(), HISTORY_BYTES);
-        self.news.notify_all(state.revision());
+        let revision = state.revision();
+        self.news.notify_all(revision);
         self.publish(state, Vec::new(), applied_index);
+        self.activity.send_replace(revision);
     }
 
     fn history(&self) -> MutexGuard<'_, History> {

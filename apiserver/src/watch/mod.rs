@@ -115,7 +115,7 @@ impl Watcher {
         let (view, lost) = (registry.member().view(), registry.contact_lost());
         // The rules of a custom kind are in another collection.
         let own = match &selection.served.version {
-            Some(_) => view.watch_revision(),
+            Some(_) => view.watch_activity(),
             None => view.watch_collection(&selection.prefix),
         };
         let awaited = [keys::NAMESPACES, keys::FENCES].map(|prefix| view.watch_collection(prefix));

@@ -1,5 +1,6 @@
 //! The caches that all controllers read. A standby keeps them warm too.
 
+use std::ops::Deref;
 use std::sync::Arc;
 
 use squall_api::apiextensions::v1::CustomResourceDefinition;
@@ -15,22 +16,35 @@ use squall_api::policy::v1::PodDisruptionBudget;
 use squall_api::rbac::v1::{ClusterRole, ClusterRoleBinding, Role, RoleBinding};
 use squall_api::{Kind, KindInfo, Object};
 use squall_client::{Cache, Change, Client, Error, Selection, Shown};
+use squall_process::first_of;
 use tokio::sync::broadcast;
 
-use futures_util::future::{BoxFuture, FutureExt, select_all};
+use futures_util::future::{BoxFuture, FutureExt};
 
 use super::graph::Graph;
 use super::untyped::UntypedCaches;
 
+/// The metadata of a cached object of any kind, without a copy.
+#[derive(Clone)]
+pub struct SharedMeta(Arc<dyn Meta + Send + Sync>);
+
+impl Deref for SharedMeta {
+    type Target = ObjectMeta;
+
+    fn deref(&self) -> &ObjectMeta {
+        self.0.meta()
+    }
+}
+
 /// A change of an object, as its metadata before and after.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub struct ObjectChange {
     /// Kind of the object.
     pub kind: CachedKind,
     /// Metadata before the change; `None` if the object is new.
-    pub old: Option<Arc<ObjectMeta>>,
+    pub old: Option<SharedMeta>,
     /// Metadata after the change; `None` if the object was deleted.
-    pub new: Option<Arc<ObjectMeta>>,
+    pub new: Option<SharedMeta>,
 }
 
 impl ObjectChange {
@@ -110,7 +124,7 @@ macro_rules! caches {
                     vec![$(self.follow_one(CachedKind::$kind, &self.$field, client).boxed()),*];
                 all.push(self.follow_kept(client).boxed());
                 all.push(self.follow_customs(client).boxed());
-                select_all(all).await.0
+                first_of(all).await
             }
 
             /// Waits until every cache of a kind with a type has its first complete list.
@@ -244,9 +258,9 @@ impl Caches {
 
     pub(super) async fn follow_one<K>(&self, kind: CachedKind, cache: &Cache<K>, client: &Client) -> Error
     where
-        K: Meta + TryFrom<Object, Error = Kind> + Send + Sync,
+        K: Meta + TryFrom<Object, Error = Kind> + Send + Sync + 'static,
     {
-        let meta = |object: Option<Arc<K>>| object.map(|object| Arc::new(object.meta().clone()));
+        let meta = |object: Option<Arc<K>>| object.map(|object| SharedMeta(object));
         let publish = |change: Change<K>| {
             self.graph.note(kind, change.old.as_ref().map(|old| old.meta()), change.new.as_ref().map(|new| new.meta()));
             let change = ObjectChange { kind, old: meta(change.old), new: meta(change.new) };

@@ -246,11 +246,9 @@ impl Executor {
 }
 
 fn note(reply: &Reply, written: &mut Written) -> Result<(), Error> {
-    let object = reply.object()?;
-    let revision = parse_resource_version(&object.meta().resource_version)?;
     // No decision reads the other kinds: there is no cache to wait for.
-    if let Some(kind) = CachedKind::of(object.kind()) {
-        reached(written, kind, revision);
+    if let Some(kind) = Kind::of_type_url(&reply.object.type_url).and_then(CachedKind::of) {
+        reached(written, kind, reply.revision()?);
     }
     Ok(())
 }

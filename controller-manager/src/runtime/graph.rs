@@ -64,6 +64,9 @@ impl Graph {
 
     /// Records a change, given the metadata of an object before and after.
     pub fn note(&self, kind: CachedKind, old: Option<&ObjectMeta>, new: Option<&ObjectMeta>) {
+        if old.zip(new).is_some_and(|(old, new)| old.uid == new.uid && old.owner_references == new.owner_references) {
+            return;
+        }
         let mut state = self.state();
         if let Some(old) = old {
             let object = ObjectRef::of(kind, old);

@@ -115,8 +115,14 @@ impl Queue {
 
     /// Queues a key, to be handed out as soon as it is neither busy nor resting.
     pub fn add(&self, key: Key) {
-        self.state().add(key);
-        self.more.notify_one();
+        let mut state = self.state();
+        let waiting = |state: &State| (state.ready.len(), state.waiting.first().map(|(due, _)| *due));
+        let before = waiting(&state);
+        state.add(key);
+        // Most changes are of a key that waits already.
+        if waiting(&state) != before {
+            self.more.notify_one();
+        }
     }
 
     /// Queues a key after a delay.

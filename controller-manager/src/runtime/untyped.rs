@@ -4,12 +4,13 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use futures_util::future::{pending, select_all};
+use futures_util::future::{FutureExt, pending};
 use parking_lot::{RwLock, RwLockReadGuard, RwLockWriteGuard};
 use squall_api::kinds::{Meta, OneKind};
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 use squall_client::{Cache, Client, Error};
+use squall_process::first_of;
 
 use super::caches::{CachedKind, Caches};
 use super::queue::Key;
@@ -130,7 +131,6 @@ impl Caches {
                 None => pending().await,
             }
         };
-        let all: Vec<_> = kept().map(|kind| Box::pin(follow(kind))).collect();
-        select_all(all).await.0
+        first_of(kept().map(|kind| follow(kind).boxed()).collect()).await
     }
 }

@@ -13,8 +13,8 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::watch::{Event, Selection, Watch};
 
-/// Namespace and name.
-type Key = (String, String);
+/// Namespace and name, once for all indexes.
+type Key = Arc<(String, String)>;
 
 /// A change of one object.
 #[derive(Debug)]
@@ -58,7 +58,7 @@ impl<K: Meta> Objects<K> {
             return Some(old);
         }
         let old = self.remove(&key);
-        self.by_owner.entry(owner(object.as_ref())).or_default().insert(key.clone(), object.clone());
+        self.by_owner.entry(owner(object.as_ref()).to_owned()).or_default().insert(key.clone(), object.clone());
         self.by_group.entry((self.group_of)(&object).to_owned()).or_default().insert(key.clone(), object.clone());
         self.by_key.insert(key, object);
         old
@@ -71,7 +71,7 @@ impl<K: Meta> Objects<K> {
         if owner != self::owner(here.as_ref()) || group != (self.group_of)(here) {
             return None;
         }
-        for index in [self.by_owner.get_mut(&owner), self.by_group.get_mut(group)] {
+        for index in [self.by_owner.get_mut(owner), self.by_group.get_mut(group)] {
             object.clone_into(index?.get_mut(key)?);
         }
         Some(std::mem::replace(here, object.clone()))
@@ -79,7 +79,7 @@ impl<K: Meta> Objects<K> {
 
     fn remove(&mut self, key: &Key) -> Option<Arc<K>> {
         let old = self.by_key.remove(key)?;
-        take_out(&mut self.by_owner, &owner(old.as_ref()), key);
+        take_out(&mut self.by_owner, owner(old.as_ref()), key);
         take_out(&mut self.by_group, (self.group_of)(&old), key);
         Some(old)
     }
@@ -101,12 +101,25 @@ fn typed<K: TryFrom<Object, Error = Kind>>(object: Object) -> Result<K, Error> {
     })
 }
 
-fn key<K: Meta>(object: &K) -> Key {
-    (object.meta().namespace.clone(), object.meta().name.clone())
+/// Gives back the room that a decoder leaves in the lists of a pod. It is nearly half of the pod, and only pods are many.
+fn fitted(mut object: Object) -> Object {
+    if let Object::Pod(pod) = &mut object {
+        pod.metadata.owner_references.shrink_to_fit();
+        pod.spec.containers.shrink_to_fit();
+        pod.spec.init_containers.shrink_to_fit();
+        pod.spec.volumes.shrink_to_fit();
+        pod.status.container_statuses.shrink_to_fit();
+        pod.status.init_container_statuses.shrink_to_fit();
+    }
+    object
 }
 
-fn owner<K: Meta>(object: &K) -> String {
-    meta::controller_of(object.meta()).map(|owner| owner.uid.clone()).unwrap_or_default()
+fn key<K: Meta>(object: &K) -> Key {
+    Arc::new((object.meta().namespace.clone(), object.meta().name.clone()))
+}
+
+fn owner<K: Meta>(object: &K) -> &str {
+    meta::controller_of(object.meta()).map_or("", |owner| &owner.uid)
 }
 
 impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
@@ -139,7 +152,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         match event {
             Event::Begin => *seen = Some(BTreeSet::new()),
             Event::Applied(object, revision) => {
-                let new: Arc<K> = Arc::new(typed(*object)?);
+                let new: Arc<K> = Arc::new(typed(fitted(*object))?);
                 if let Some(seen) = seen {
                     seen.insert(key(new.as_ref()));
                 }
@@ -239,11 +252,11 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     /// Returns all objects of a namespace, sorted by name.
     #[must_use]
     pub fn in_namespace(&self, namespace: &str) -> Vec<Arc<K>> {
-        let from = (namespace.to_owned(), String::new());
+        let from = Arc::new((namespace.to_owned(), String::new()));
         self.read()
             .by_key
             .range(from..)
-            .take_while(|((n, _), _)| n == namespace)
+            .take_while(|(key, _)| key.0 == namespace)
             .map(|(_, object)| object.clone())
             .collect()
     }

@@ -1,12 +1,13 @@
 //! Leader election with a Lease: one of several processes acts, and its writes are rejected once another is elected. The
 //! rules are those of client-go's `leaderelection`, so that programs of both kinds can compete for a Lease.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use jiff::Timestamp;
 use squall_api::coordination::v1::{Lease, LeaseSpec};
 use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::MicroTime;
+use squall_process::until_beat;
 use squall_proto::squall::api::v1::Fence;
 use tokio::time::Instant;
 
@@ -157,7 +158,7 @@ impl Elector {
         let mut renewed = Instant::now();
         let mut last = None;
         loop {
-            tokio::time::sleep(self.config.retry).await;
+            tokio::time::sleep(until_beat(self.config.retry, SystemTime::now())).await;
             match self.renew(term, last.take()).await {
                 Ok(Some(lease)) => {
                     last = Some(lease);

@@ -38,6 +38,25 @@ impl Reply {
     pub fn object(&self) -> Result<Object, Error> {
         Ok(Object::from_any(&self.object)?)
     }
+
+    /// Reads the revision of the object, and skips all else.
+    pub fn revision(&self) -> Result<u64, Error> {
+        let object: Versioned = Message::decode(self.object.value.as_slice()).map_err(squall_api::Error::internal)?;
+        Ok(squall_api::meta::parse_resource_version(&object.metadata.resource_version)?)
+    }
+}
+
+/// An object of any kind, as far as it leads to its resource version.
+#[derive(Message)]
+struct Versioned {
+    #[prost(message, required, tag = "1")]
+    metadata: VersionedMeta,
+}
+
+#[derive(Message)]
+struct VersionedMeta {
+    #[prost(string, tag = "6")]
+    resource_version: String,
 }
 
 impl Client {

@@ -1,5 +1,5 @@
 //! What every long-running process of a cluster has: the frame around `main`, its flags, tracing, signals, TLS and the
-//! identity of callers, connections to nodes, batches, timing, and the faults that can be injected into it.
+//! identity of callers, connections to nodes, batches, timing, the journal, and the faults that can be injected into it.
 
 // This crate reads numbers from outside. Tests may count on their own.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
@@ -10,6 +10,7 @@ pub mod faults;
 pub mod flags;
 mod gateway;
 pub mod identity;
+pub mod journal;
 mod pages;
 mod panics;
 mod process;
@@ -21,6 +22,6 @@ mod trust;
 
 pub use gateway::{Gateway, destination, say_connected};
 pub use panics::{Guarded, guarded};
-pub use process::{Work, ask_for_files, run};
+pub use process::{Work, ask_for_files, first_of, run};
 pub use shared_listener::accepted_with_others;
-pub use timing::Timing;
+pub use timing::{Timing, until_beat};

@@ -10,7 +10,7 @@ use rustix::thread::disable_transparent_huge_pages;
 /// The resident memory from which on a process has huge pages, in bytes.
 const LARGE: usize = 96 << 20;
 /// The interval between two looks at the size.
-const LOOK: Duration = Duration::from_secs(1);
+const LOOK: Duration = Duration::from_secs(4);
 
 /// Keeps this process small. To be called before it has much memory.
 pub fn begin_small() {

@@ -9,6 +9,9 @@ use std::time::Duration;
 use crate::flags::ProcessFlags;
 use crate::{pages, panics};
 use anyhow::Context;
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
 use tokio::io::AsyncReadExt;
 use tokio::runtime::Builder;
 use tokio::signal::unix::{SignalKind, signal};
@@ -70,6 +73,14 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
             tracing::error!("{error:#}");
             ExitCode::FAILURE
         }
+    }
+}
+
+/// Runs several pieces of work until one ends. Unlike in `select!`, only the piece that was woken is polled.
+pub async fn first_of<T>(all: Vec<BoxFuture<'_, T>>) -> T {
+    match FuturesUnordered::from_iter(all).next().await {
+        Some(ended) => ended,
+        None => std::future::pending().await,
     }
 }
 

@@ -1,6 +1,6 @@
 //! The timing of a cluster: Kubernetes' constants, or all of them divided by ten.
 
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use crate::flags::TimingProfile;
 
@@ -77,6 +77,15 @@ impl Timing {
     }
 }
 
+/// Returns the time until the clock next shows a multiple of a period. Leases that all processes renew at such moments share
+/// the wake-ups of the apiservers, and their syncs.
+#[must_use]
+pub fn until_beat(period: Duration, now: SystemTime) -> Duration {
+    let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
+    let past = now.as_nanos().checked_rem(period.as_nanos()).and_then(|past| u64::try_from(past).ok());
+    period.saturating_sub(Duration::from_nanos(past.unwrap_or(0)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -88,5 +97,13 @@ mod tests {
         assert_eq!(fast.node_grace * 10, slow.node_grace);
         assert_eq!(fast.seconds(30), Duration::from_secs(3));
         assert_eq!(slow.seconds(-1), Duration::ZERO);
+    }
+
+    #[test]
+    fn beats_of_all_periods_meet() {
+        let ms = Duration::from_millis;
+        for (period, now, wait) in [(200, 7_950, 50), (1_000, 7_950, 50), (200, 8_000, 200), (0, 1, 0)] {
+            assert_eq!(until_beat(ms(period), SystemTime::UNIX_EPOCH + ms(now)), ms(wait));
+        }
     }
 }

@@ -25,14 +25,17 @@ pub(crate) mod volumes;
 pub(crate) mod worker;
 
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use anyhow::{Context, bail};
 use parking_lot::Mutex;
+use squall_api::Kind;
+use squall_api::timing::later;
 use squall_client::events::Recorder;
-use squall_client::{Client, Gate, over_tls};
+use squall_client::{Cache, Client, Gate, Selection, over_tls};
 use squall_process::faults::may_see;
 use squall_process::flags::KubeletFlags;
-use squall_process::{Timing, Work, tls};
+use squall_process::{Timing, Work, tls, until_beat};
 use tokio::time::Instant;
 
 use addresses::{AddressPool, PodRange};
@@ -71,6 +74,8 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
     let placed = Arc::new(Placed::new());
     let (sender, changes) = placed::channel();
     let volumes = Arc::new(Volumes::new(name, flags.tls.ca.clone()));
+    let (nodes, own) =
+        (Cache::new(), Selection { fields: format!("metadata.name={name}"), ..Selection::all(Kind::Node) });
     let kubelet = Kubelet {
         agent: NodeAgent {
             name: name.to_owned(),
@@ -78,8 +83,8 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
             client: client.clone(),
             recorder: recorder.clone(),
             timing,
-            nodes: None,
-            beat: Instant::now(),
+            nodes: nodes.clone(),
+            beat: later(Instant::now(), until_beat(timing.node_renew, SystemTime::now())),
             volumes: volumes.clone(),
         },
         tools: Tools {
@@ -102,6 +107,7 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
     tokio::select! {
         () = telling => bail!("the event recorder stopped"),
         error = client.follow_apiservers() => bail!("the watch of the apiservers failed permanently: {error}"),
+        error = nodes.follow(client.clone(), own, |_| {}) => bail!("the watch of the node failed permanently: {error}"),
         error = placed.follow(&client, fields, |change| sender.send(change)) => {
             bail!("the watch of the pods failed permanently: {error}")
         }

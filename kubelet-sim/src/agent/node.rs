@@ -11,7 +11,7 @@ use squall_api::happening::{EventType, Happening, ObjectId};
 use squall_api::metav1::v1::{MicroTime, Time};
 use squall_api::quantity::{self, Milli};
 use squall_api::resource::Quantity;
-use squall_api::timing::{self, later};
+use squall_api::timing;
 use squall_client::events::Recorder;
 use squall_client::{Api, Cache, Client, Error, Reason};
 use squall_process::Timing;
@@ -49,9 +49,9 @@ pub struct NodeAgent {
     pub client: Client,
     pub recorder: Recorder,
     pub timing: Timing,
-    /// The nodes, if the process watches them; otherwise, it asks.
-    pub nodes: Option<Cache<Node>>,
-    /// The moment that its heartbeats are counted from. Those of many nodes at the same time share a request.
+    /// The nodes that the process watches.
+    pub nodes: Cache<Node>,
+    /// The moment of its second heartbeat. Those of many nodes at the same time are written together.
     pub beat: Instant,
     /// Its volumes, some of which its status names.
     pub volumes: Arc<Volumes>,
@@ -64,7 +64,7 @@ impl NodeAgent {
         self.register().await;
         let mut lease: Option<Lease> = None;
         let mut reported = Instant::now();
-        let mut beats = tokio::time::interval_at(later(self.beat, self.timing.node_renew), self.timing.node_renew);
+        let mut beats = tokio::time::interval_at(self.beat, self.timing.node_renew);
         beats.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
             // In boxes: most of the time, most nodes wait, and should be small.
@@ -77,7 +77,7 @@ impl NodeAgent {
             }
             // If the Lease was not renewed or the node is marked as not ready, report the status early.
             let is_early = lease.is_none() || attached.is_untold();
-            if is_early || reported.elapsed() >= self.timing.node_status || !self.is_ready().await {
+            if is_early || reported.elapsed() >= self.timing.node_status || !self.is_ready() {
                 match Box::pin(self.report()).await {
                     Ok(()) => reported = Instant::now(),
                     // Somebody else has written to the node, perhaps to attach a volume.
@@ -95,12 +95,8 @@ impl NodeAgent {
         }
     }
 
-    async fn is_ready(&self) -> bool {
-        if let Some(nodes) = &self.nodes {
-            return nodes.get("", &self.name).is_some_and(|node| ready(&node));
-        }
-        let nodes: Api<Node> = Api::new(self.client.clone(), "");
-        nodes.get_cached(&self.name).await.is_ok_and(|node| ready(&node))
+    fn is_ready(&self) -> bool {
+        self.nodes.get("", &self.name).is_some_and(|node| ready(&node))
     }
 
     /// Writes the node's status, and creates the node first if it does not exist.

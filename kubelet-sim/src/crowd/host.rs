@@ -159,7 +159,7 @@ impl Host {
                 client: client.clone(),
                 recorder: recorder.clone(),
                 timing: *timing,
-                nodes: Some(nodes.clone()),
+                nodes: nodes.clone(),
                 beat: self.beat,
                 volumes: volumes.clone(),
             },

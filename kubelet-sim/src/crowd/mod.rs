@@ -89,7 +89,7 @@ async fn work(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTo
         plan: plan.clone(),
         ca: flags.tls.ca.clone(),
     });
-    let start = Instant::now();
+    let start = later(Instant::now(), timing.node_renew);
     let phase = timing.node_renew.checked_div(u32::try_from(BEATS)?).unwrap_or_default();
     let hosts: BTreeMap<String, Arc<Host>> = nodes
         .clone()

@@ -27,6 +27,8 @@ struct File {
     content: Vec<u8>,
     /// The number of durable bytes.
     durable: usize,
+    /// The length up to which zeros follow the content.
+    reserved: usize,
     /// A note's bytes that a power loss may bring back.
     earlier: Option<Vec<u8>>,
 }
@@ -100,6 +102,11 @@ impl SimulatedDisk {
     pub fn end(&self, end: End) {
         let mut state = self.state();
         state.fault = None;
+        for file in &mut state.files {
+            // Whoever opens the file next cannot tell them from its content.
+            let len = file.content.len().max(std::mem::take(&mut file.reserved));
+            file.content.resize(len, 0);
+        }
         if end == End::PowerLoss {
             state.lose_power();
         }
@@ -312,6 +319,13 @@ impl Note for OpenFile {
 }
 
 impl Output for OpenFile {
+    fn reserve(&mut self, len: usize) -> io::Result<()> {
+        let mut state = self.disk.operate()?;
+        let file = &mut state.files[self.number];
+        file.reserved = file.content.len() + len;
+        Ok(())
+    }
+
     fn sync(&mut self) -> io::Result<()> {
         let mut state = self.disk.operate()?;
         let fails = state.fault == Some(DiskFault::SyncFails);

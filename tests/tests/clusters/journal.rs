@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, bail, ensure};
 use rustix::process::Signal;
 use squall_client::{Client, ClusterEntry, Kubeconfig};
-use squall_journal::Step;
+use squall_process::journal::Step;
 use squall_tests::processes::send;
 use squall_tests::{Ctl, Scratch, holds, wait_for};
 

@@ -8,6 +8,7 @@ mod hosts;
 mod journal;
 mod launcher;
 mod leftovers;
+mod long_lists;
 mod memory;
 mod metrics;
 mod repeated_requests;

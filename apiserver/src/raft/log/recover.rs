@@ -32,6 +32,8 @@ pub enum Torn {
     Created(PathBuf),
     /// A frame that is not whole begins at this offset of the last segment.
     Written(Arc<Path>, u64),
+    /// From this offset on, the last segment has only the zeros that were reserved for more frames.
+    Reserved(Arc<Path>, u64),
 }
 
 /// Recovers the log of a folder into a window that holds `held_bytes`. Cuts off a torn end; any other damage is an error
@@ -46,6 +48,7 @@ pub fn recover(folder: &LogFolder, held_bytes: usize) -> io::Result<Recovered> {
         None => {}
         // The process crashed between creating the file and writing its header.
         Some(Torn::Created(path)) => disk.remove(&path)?,
+        Some(Torn::Reserved(path, at)) => disk.truncate(&path, at)?,
         Some(Torn::Written(path, at)) => {
             tracing::warn!(file = %path.display(), offset = at, "cut off the torn end of the log");
             disk.truncate(&path, at)?;
@@ -141,6 +144,9 @@ fn read_segment(
                 read_frame(&path, &body, frame.body.start, &mut max_index, &mut recovered.window)
                     .map_err(|error| damaged(&path, at, &error.to_string()))?;
                 at = frame.body.end;
+            }
+            FrameAt::Broken if is_last && bytes.iter().skip(at).all(|byte| *byte == 0) => {
+                break Some(Torn::Reserved(path.clone(), at as u64));
             }
             FrameAt::Broken if is_last && frame::find_whole_after(bytes, at).is_none() => {
                 break Some(Torn::Written(path.clone(), at as u64));
@@ -321,5 +327,17 @@ mod tests {
         assert!(of(&header(2)).unwrap_err().contains("it belongs to member 2, not to 1"));
         assert!(of(b"SQLOG\0\0\x09").unwrap_err().contains("format version 9"));
         assert!(of(b"something").unwrap_err().contains("it does not begin like a log segment"));
+    }
+
+    #[test]
+    fn zeros_at_the_end_are_room_unless_frames_were_there() {
+        let folder = tempfile::tempdir().unwrap();
+        let (last, starts) = write_log(folder.path()).pop().unwrap();
+        Mark::open(&log_folder(folder.path())).unwrap().put(12).unwrap();
+        let whole = fs::read(&last).unwrap();
+        fs::write(&last, [&whole[..], &[0; 500]].concat()).unwrap();
+        assert_eq!((outcome(folder.path()), fs::read(&last).unwrap()), (Ok(12), whole.clone()));
+        fs::write(&last, [&whole[..starts[5]], &[0; 500]].concat()).unwrap();
+        assert!(outcome(folder.path()).unwrap_err().contains("12 frames were on disk"));
     }
 }

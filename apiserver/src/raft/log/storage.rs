@@ -218,6 +218,10 @@ mod tests {
     }
 
     impl Output for FailingOutput {
+        fn reserve(&mut self, len: usize) -> io::Result<()> {
+            self.0.reserve(len)
+        }
+
         fn sync(&mut self) -> io::Result<()> {
             if self.1.0.load(Ordering::Relaxed) { Err(io::Error::other("the disk is gone")) } else { self.0.sync() }
         }

@@ -24,6 +24,11 @@ use crate::raft::types::{LogId, TypeConfig, Vote};
 
 /// Maximum size of a frame; further jobs wait for the next one.
 const FRAME_BYTES: usize = 4 << 20;
+/// Length of the zeros that are written ahead of short frames. A sync of a file that has not grown need not write its
+/// metadata, and takes little more than half the time.
+const RESERVE: u64 = 64 << 10;
+/// The first of so many parts of a segment gets none, so that zeros are never much of a log.
+const UNRESERVED: u64 = 128;
 /// Maximum number of waiting jobs. Their bytes are bounded where they come from: a leader has few bytes of writes under way
 /// (`in_flight.rs`), and sends few bytes that are unanswered (`pipe.rs`).
 const QUEUE: usize = 4_096;
@@ -74,6 +79,7 @@ pub fn start(
         folder,
         file: None,
         bytes: 0,
+        reserved: 0,
         segment_bytes,
         segments,
         next_frame,
@@ -92,6 +98,8 @@ struct Writer {
     mark: Mark,
     file: Option<Box<dyn Output>>,
     bytes: u64,
+    /// Length of the open segment with the zeros at its end.
+    reserved: u64,
     /// A segment is closed when it reaches this size.
     segment_bytes: u64,
     segments: Vec<Segment>,
@@ -170,12 +178,19 @@ impl Writer {
         self.next_frame = self.next_frame.saturating_add(1);
         let file = self.file.as_mut().ok_or_else(|| io::Error::other("no segment is open"))?;
         file.write_all(&bytes)?;
+        let end = self.bytes.saturating_add(bytes.len() as u64);
+        if end > self.reserved.max(self.segment_bytes / UNRESERVED) && bytes.len() as u64 <= RESERVE / 8 {
+            // Not beyond the size at which a segment is closed: only the last one may end with zeros.
+            let room = RESERVE.min(self.segment_bytes.saturating_sub(end));
+            file.reserve(usize::try_from(room).map_err(io::Error::other)?)?;
+            self.reserved = end.saturating_add(room);
+        }
         let start = Instant::now();
         file.sync()?;
         self.fsync.observe(start.elapsed());
         self.mark.put(self.next_frame)?;
         self.note_places(body);
-        self.bytes = self.bytes.saturating_add(bytes.len() as u64);
+        self.bytes = end;
         self.drop_purged()?;
         if self.bytes >= self.segment_bytes { self.start_segment() } else { Ok(()) }
     }
@@ -218,7 +233,7 @@ impl Writer {
         file.write_all(&bytes)?;
         file.sync()?;
         self.folder.disk.sync_folder(&self.folder.path)?;
-        self.bytes = bytes.len() as u64;
+        (self.bytes, self.reserved) = (bytes.len() as u64, 0);
         self.file = Some(file);
         self.segments.push(Segment { path: path.into(), max_index: None });
         self.mark.put(self.next_frame)

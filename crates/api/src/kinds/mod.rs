@@ -143,14 +143,15 @@ impl Kind {
     /// Returns the beginning of the store's keys of a collection: `deployments.apps/default/`. An empty namespace means all.
     #[must_use]
     pub fn collection(self, namespace: &str) -> String {
-        let plural = self.info().plural_group();
-        if namespace.is_empty() { format!("{plural}/") } else { format!("{plural}/{namespace}/") }
+        self.key(namespace, "")
     }
 
     /// Returns the store's key of an object: `deployments.apps/default/kubia`, `nodes/node-0`.
     #[must_use]
     pub fn key(self, namespace: &str, name: &str) -> String {
-        format!("{}{name}", self.collection(namespace))
+        let KindInfo { plural, group, .. } = *self.info();
+        let (dot, slash) = (if group.is_empty() { "" } else { "." }, if namespace.is_empty() { "" } else { "/" });
+        [plural, dot, group, "/", namespace, slash, name].concat()
     }
 
     /// Whether its deletion answers with the object. That of another kind answers with a `Status` (Kubernetes:

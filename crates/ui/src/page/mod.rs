@@ -15,7 +15,7 @@ mod write;
 
 use std::sync::Arc;
 
-use squall_journal::Change;
+use squall_process::journal::Change;
 
 use crate::lesson::Language;
 use crate::picture::Picture;

@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use maud::{Markup, html};
 use squall_api::Kind;
-use squall_journal::Change;
+use squall_process::journal::Change;
 
 use super::region::Region;
 use crate::picture::Picture;

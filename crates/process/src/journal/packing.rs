@@ -7,7 +7,7 @@ use bytes::Bytes;
 use lz4_flex::block::{compress_with_dict, decompress_with_dict};
 use prost::Message;
 
-use crate::frame::Damage;
+use crate::journal::frame::Damage;
 
 /// Fewer bytes are not worth packing.
 const LEAST: usize = 128;

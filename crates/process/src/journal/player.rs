@@ -8,8 +8,8 @@ use bytes::{Bytes, BytesMut};
 use prost::Message;
 use squall_proto::squall::journal::v1::Author;
 
-use crate::frame::{self, Damage};
-use crate::record::{self, Record, Sort};
+use crate::journal::frame::{self, Damage};
+use crate::journal::record::{self, Record, Sort};
 
 /// A value of the store.
 #[derive(Debug, Clone, PartialEq, Eq)]

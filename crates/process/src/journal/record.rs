@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use prost::{Message, Oneof};
 
-use crate::packing::Packed;
+use crate::journal::packing::Packed;
 
 /// A record of any sort.
 #[derive(Clone, PartialEq, Message)]

@@ -10,10 +10,10 @@ use std::time::Instant;
 use bytes::BytesMut;
 use prost::Message;
 
-use crate::frame::{self, Damage};
-use crate::packing::Packed;
-use crate::player::Value;
-use crate::record::{Change, Entry, Record, Sort, State};
+use crate::journal::frame::{self, Damage};
+use crate::journal::packing::Packed;
+use crate::journal::player::Value;
+use crate::journal::record::{Change, Entry, Record, Sort, State};
 
 const EXTENSION: &str = "journal";
 /// The extension of a file whose state is not whole yet.
@@ -40,7 +40,7 @@ pub struct Written<'a> {
     pub previous: Option<&'a [u8]>,
     /// The value after it; `None` if the key was deleted.
     pub value: Option<&'a [u8]>,
-    /// The encoded [`Author`](crate::Author).
+    /// The encoded [`Author`](crate::journal::Author).
     pub author: &'a [u8],
 }
 
@@ -289,7 +289,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::player::{Player, Step};
+    use crate::journal::player::{Player, Step};
 
     type Values = BTreeMap<String, Value>;
 

@@ -4,9 +4,6 @@
 //! after it, so that one file can be read alone, and several one after another. `files` appends, and `player` reads. Between
 //! them, `frame` finds damage, and `packing` stores a value by its difference to the one before.
 
-// This crate reads numbers from outside. Tests may count on their own.
-#![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
-
 mod files;
 mod frame;
 mod packing;

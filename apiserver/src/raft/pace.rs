@@ -1,0 +1,117 @@
+//! Wakes Raft when something is due. Left to itself, openraft looks at its clock five times for each heartbeat, on every
+//! member. Here it does so only while an election may be near.
+
+use std::time::Duration;
+
+use openraft::ServerState;
+use openraft::async_runtime::Instant;
+use openraft::async_runtime::watch::WatchReceiver;
+use openraft::error::Fatal;
+
+use super::types::{Raft, TypeConfig};
+
+/// The times of a group.
+pub struct Pace {
+    /// Interval of the heartbeats of a leader that sends no entries.
+    pub heartbeat: Duration,
+    /// The least and the most of an election timeout. Before it begins, a follower trusts its leader for the most.
+    pub election: (Duration, Duration),
+}
+
+/// The state of a member, as far as it decides what is due.
+#[derive(Debug, Clone, Copy)]
+enum Observed {
+    /// It leads, and has appended nothing since the last look.
+    Idle,
+    /// It leads and appends. The follower that has been silent longest has been so for this time.
+    Appending(Duration),
+    /// It follows a leader that has been silent for this time.
+    Following(Duration),
+    /// It knows no leader.
+    Leaderless,
+}
+
+/// What to do until the next look.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Due {
+    /// Nothing, for this time.
+    Nothing(Duration),
+    /// Send a heartbeat.
+    Heartbeat,
+    /// Let openraft watch its election timeout.
+    Ticks,
+}
+
+impl Pace {
+    /// Keeps a member's pace until raft stops. The reason is reported by whoever waits for that.
+    pub async fn keep(self, raft: Raft) -> Result<(), Fatal<TypeConfig>> {
+        let (mut leadership, mut last_index) = (raft.server_metrics(), None);
+        loop {
+            // Any change from here on ends the wait below.
+            let (leads, has_leader) = {
+                let known = leadership.borrow_and_update();
+                (known.state == ServerState::Leader, known.current_leader.is_some_and(|leader| leader != known.id))
+            };
+            let observed = match (leads, has_leader) {
+                (true, _) => as_leader(&raft, &mut last_index),
+                (false, true) => {
+                    let heard = raft.with_raft_state(|state| state.vote_last_modified()).await?;
+                    Observed::Following(heard.map_or(Duration::MAX, |at| at.elapsed()))
+                }
+                (false, false) => Observed::Leaderless,
+            };
+            let due = self.due(observed);
+            raft.runtime_config().tick(due == Due::Ticks);
+            if due == Due::Heartbeat {
+                raft.trigger().heartbeat().await?;
+            }
+            let rest = if let Due::Nothing(rest) = due { rest } else { self.heartbeat };
+            if let Ok(Err(_)) = tokio::time::timeout(rest, leadership.changed()).await {
+                return Ok(());
+            }
+        }
+    }
+
+    fn due(&self, observed: Observed) -> Due {
+        let (least, most) = self.election;
+        match observed {
+            // An entry does what a heartbeat does, and the next renewal of a Lease is near.
+            Observed::Appending(silence) if silence < least => Due::Nothing(least.saturating_sub(silence)),
+            Observed::Appending(_) | Observed::Idle => Due::Heartbeat,
+            Observed::Following(silence) if silence < most => Due::Nothing(most.saturating_sub(silence)),
+            Observed::Following(_) | Observed::Leaderless => Due::Ticks,
+        }
+    }
+}
+
+fn as_leader(raft: &Raft, last_index: &mut Option<u64>) -> Observed {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    if std::mem::replace(last_index, metrics.last_log_index) == metrics.last_log_index {
+        return Observed::Idle;
+    }
+    let followers = metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != metrics.id);
+    let silences = followers.map(|(_, heard)| heard.map_or(Duration::MAX, |at| at.elapsed()));
+    Observed::Appending(silences.max().unwrap_or_default())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn nobody_sleeps_through_a_silence_that_could_end_a_term() {
+        let ms = Duration::from_millis;
+        let pace = Pace { heartbeat: ms(100), election: (ms(250), ms(500)) };
+        for (observed, due) in [
+            (Observed::Idle, Due::Heartbeat),
+            (Observed::Appending(ms(50)), Due::Nothing(ms(200))),
+            (Observed::Appending(ms(250)), Due::Heartbeat),
+            (Observed::Following(ms(100)), Due::Nothing(ms(400))),
+            (Observed::Following(ms(500)), Due::Ticks),
+            (Observed::Leaderless, Due::Ticks),
+        ] {
+            assert_eq!(pace.due(observed), due, "{observed:?}");
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! The barrier before a linearizable read: the leader's index, confirmed by a quorum and applied here. Reads that wait at the
+//! same time share one question, which is asked after the last of them has come.
+
+use std::sync::Arc;
+
+use openraft::async_runtime::watch::WatchReceiver;
+use openraft::error::{LinearizableReadError, RaftError};
+use openraft::raft::ReadPolicy;
+use squall_process::batch::{Batcher, Bounds, Pending};
+use tokio::time::{Instant, timeout_at};
+
+use super::member::{Member, ProposeError, wait_for_news};
+use super::rounds::Rounds;
+
+type ReadIndex = Result<u64, ProposeError>;
+
+/// The deadlines of the reads for which the leader has not been asked yet.
+pub struct Reads {
+    waiting: Arc<Batcher<Instant, ReadIndex>>,
+    rounds: Rounds,
+}
+
+/// Returns no reads.
+pub fn none() -> Reads {
+    // The question is the same for any number of them.
+    Reads { waiting: Batcher::new(Bounds { items: usize::MAX, bytes: 0 }), rounds: Rounds::default() }
+}
+
+impl Member {
+    /// Whether a quorum is reachable. Asks only once; requests retry.
+    pub async fn is_in_touch(&self, deadline: Instant) -> bool {
+        self.read_index(deadline).await.is_ok()
+    }
+
+    /// Waits until this member has applied everything that was acknowledged before the call.
+    pub async fn read_barrier(&self, deadline: Instant) -> Result<(), ProposeError> {
+        let mut last = None;
+        let mut leadership = self.raft().server_metrics();
+        while Instant::now() < deadline {
+            // Any change from here on ends the wait below.
+            drop(leadership.borrow_and_update());
+            match self.read_index(deadline).await {
+                Ok(index) => return self.wait_applied(index, deadline).await,
+                Err(ProposeError::Stopped(reason)) => return Err(ProposeError::Stopped(reason)),
+                Err(error) => last = Some(error.to_string()),
+            }
+            wait_for_news(&mut leadership, deadline).await?;
+        }
+        let last = last.as_deref().unwrap_or("no leader is known");
+        Err(ProposeError::Unavailable(format!("no quorum answered in time: {last}")))
+    }
+
+    async fn read_index(&self, deadline: Instant) -> ReadIndex {
+        let member = self.clone();
+        self.reads().rounds.next().await;
+        let asked = self.reads().waiting.submit(deadline, 0, move |reads| member.clone().ask_for(reads));
+        let late = || Err(ProposeError::Unavailable("the leader did not answer in time".to_owned()));
+        timeout_at(deadline, asked).await.ok().flatten().unwrap_or_else(late)
+    }
+
+    async fn ask_for(self, reads: Vec<Pending<Instant, ReadIndex>>) {
+        let Some(deadline) = reads.iter().map(|read| read.item).max() else { return };
+        let _round = self.reads().rounds.begin();
+        let index = match self.leader_elsewhere() {
+            None => self.read_index_here().await,
+            Some(address) => Box::pin(self.read_index_there(&address, deadline)).await,
+        };
+        for read in reads {
+            // The reader may have given up.
+            drop(read.answer.send(index.clone()));
+        }
+    }
+
+    /// Returns the index up to which a read must wait, if this member is the leader and a quorum confirms it.
+    pub(super) async fn read_index_here(&self) -> ReadIndex {
+        match self.raft().get_read_log_id(ReadPolicy::ReadIndex).await {
+            Ok((read, _)) => Ok(read.index()),
+            Err(RaftError::APIError(LinearizableReadError::ForwardToLeader(forward))) => {
+                Err(ProposeError::NotLeader(forward.leader_id))
+            }
+            Err(RaftError::APIError(error)) => Err(ProposeError::Unavailable(error.to_string())),
+            Err(RaftError::Fatal(fatal)) => Err(ProposeError::Stopped(fatal.to_string())),
+        }
+    }
+}
