@@ -82,10 +82,14 @@ impl Scene<'_> {
     }
 
     async fn busiest_node(&self) -> anyhow::Result<usize> {
-        let pods: Vec<Pod> =
-            Api::new(self.client.clone(), "").list("", "").await.context("finding the busiest node")?;
-        let nodes = pods.iter().filter(|pod| is_pod_active(pod)).map(|pod| pod.spec.node_name.as_str());
-        busiest(nodes).context("no node has pods")
+        let api: Api<Pod> = Api::new(self.client.clone(), "");
+        let found = wait_for("a node with pods", || async {
+            let pods = api.list("", "").await.map_err(|error| error.to_string())?;
+            let nodes = pods.iter().filter(|pod| is_pod_active(pod)).map(|pod| pod.spec.node_name.as_str());
+            busiest(nodes).ok_or_else(|| "no node has pods".to_owned())
+        });
+        // Between the old pods and the new ones of `Recreate`, there are none.
+        found.await.context("finding the busiest node")
     }
 
     async fn raft_leader(&self) -> anyhow::Result<MemberName> {

@@ -299,4 +299,11 @@ mod tests {
         );
         assert_eq!(App::all(&scaled)[0].replicas, 2);
     }
+
+    #[test]
+    fn a_single_database_is_not_scaled() {
+        let (shop, all) = (stack(SHOP), super::super::question::questions().unwrap());
+        let scale = all.iter().find(|question| question.name == "scale").unwrap();
+        assert_eq!(App::all(&shop).iter().map(|app| scale.concerns(&shop, app)).collect::<Vec<_>>(), [true, false]);
+    }
 }

@@ -61,7 +61,7 @@ pub struct Question {
 pub enum Need {
     /// Users who reach it by a service.
     Service,
-    /// A number of pods that somebody chooses.
+    /// A number of pods that somebody chooses. Nobody adds pods to one that has the only disk.
     Replicas,
     /// A quota in its namespace.
     Quota,
@@ -83,7 +83,7 @@ impl Need {
     fn is_met(self, stack: &Stack, app: &App) -> bool {
         match self {
             Self::Service => app.front.is_some(),
-            Self::Replicas => app.kind != Rolled::DaemonSet,
+            Self::Replicas => app.kind != Rolled::DaemonSet && !app.is_alone(stack),
             Self::Quota => stack.of_kind("ResourceQuota").any(|(_, part)| part.namespace() == app.namespace),
             Self::Autoscaler => autoscaler(stack, app).is_some(),
             Self::Versions => !app.is_back_end,
