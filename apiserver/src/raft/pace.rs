@@ -31,7 +31,7 @@ enum Observed {
     Leaderless,
 }
 
-/// What to do until the next look.
+/// The member does this until it looks at its state again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Due {
     /// Nothing, for this time.

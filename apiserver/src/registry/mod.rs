@@ -1,7 +1,7 @@
 //! The calls of the API, for gRPC and REST alike: reads and writes with the store's guarantees.
 //!
 //! `read` serves gets and lists (`freshness` selects the state, `page` the start of the next page). Every change goes
-//! through the loop in `change`: read, decide, charge, write, retry. `write` and `evict` are the verbs, as pure decisions.
+//! through the loop in `change`: read, decide, charge, write, retry. `write`, `delete` and `evict` are the verbs, as pure decisions.
 //! `ownership` records who wrote a field, `service` adds the claims of services, and `quota` the cost. `grants` are the
 //! stored roles, `definitions` the custom kinds, which `establishing` brings into use. `transaction` is
 //! what the store executes: `fence` lets only elected leaders write, and `repeated` answers repeated requests.
@@ -14,6 +14,7 @@ mod chores;
 mod classes;
 mod contact;
 mod definitions;
+mod delete;
 mod establishing;
 mod evict;
 mod expiry;

@@ -101,7 +101,7 @@ fn typed<K: TryFrom<Object, Error = Kind>>(object: Object) -> Result<K, Error> {
     })
 }
 
-/// Gives back the room that a decoder leaves in the lists of a pod. It is nearly half of the pod, and only pods are many.
+/// Gives back the room that a decoder leaves in the lists of a pod. Only pods are so many that it matters.
 fn fitted(mut object: Object) -> Object {
     if let Object::Pod(pod) = &mut object {
         pod.metadata.owner_references.shrink_to_fit();

@@ -30,9 +30,9 @@ pub struct Table {
 /// One thing that was measured.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Figure {
-    /// What it is.
+    /// The name heads its row.
     pub name: String,
-    /// What it is counted in.
+    /// The unit follows its value: `ms`, `MiB`.
     pub unit: String,
     /// Its value in each round.
     pub rounds: Vec<f64>,

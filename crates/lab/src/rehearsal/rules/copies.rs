@@ -47,9 +47,11 @@ pub fn share(value: &Value, replicas: i64) -> i64 {
 
 /// A single pod is nobody's when its node goes.
 pub fn replicas(case: &Case<'_>) -> Option<Proposal> {
-    let may_grow = case.app.kind == Rolled::Deployment && !case.app.is_alone(case.stack);
+    let scaler = autoscaler(case.stack, case.app);
+    let most = scaler.and_then(|part| case.stack.parts.get(part)?.json.pointer("/spec/maxReplicas")?.as_i64());
+    let may_grow = case.app.kind == Rolled::Deployment && !case.app.is_alone(case.stack) && most != Some(1);
     (may_grow && case.app.replicas == 1 && case.symptom(GAP, NODES) > 0).then(|| {
-        let change = match autoscaler(case.stack, case.app) {
+        let change = match scaler {
             Some(part) => Change::Set { part, field: "/spec/minReplicas".to_owned(), value: json!(2) },
             None => case.set("/spec/replicas", json!(2)),
         };

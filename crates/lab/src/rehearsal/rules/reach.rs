@@ -6,7 +6,8 @@ use super::super::app::App;
 use super::super::stack::Part;
 use super::{Case, Change, Proposal, Symptom};
 
-/// A service whose selector matches no workload, though it is named after one, or there is only one that listens.
+/// A service whose selector matches no workload, though it is named after one. Any other may be for pods that are
+/// deployed elsewhere.
 pub fn selector(case: &Case<'_>) -> Option<Proposal> {
     if case.app.front.is_some() {
         return None;
@@ -15,11 +16,9 @@ pub fn selector(case: &Case<'_>) -> Option<Proposal> {
         let Some(selector) = part.json.pointer("/spec/selector").and_then(Value::as_object) else { return false };
         let selects =
             |app: &App| selector.iter().all(|(key, value)| app.labels.get(key).map(String::as_str) == value.as_str());
-        let here: Vec<&App> = case.apps.iter().filter(|app| app.namespace == part.namespace()).collect();
-        let is_alone = here.len() == 1 && case.container("/ports").is_some();
         part.namespace() == case.app.namespace
-            && (is_alone || stem(part.name()) == stem(&case.app.name))
-            && !here.into_iter().any(selects)
+            && stem(part.name()) == stem(&case.app.name)
+            && !case.apps.iter().filter(|app| app.namespace == part.namespace()).any(selects)
     };
     let (part, service) = case.stack.of_kind("Service").find(|(_, part)| is_meant(part))?;
     let selector = service.json.pointer("/spec/selector")?.as_object()?;
