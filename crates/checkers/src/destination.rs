@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::os::fd::AsFd;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
@@ -52,23 +52,20 @@ impl Destination {
 
     /// Sends one request on its own connection; any status other than 200 to 299 is an error.
     pub async fn get(&self) -> Result<String, Lost> {
-        let mut connection = None;
-        let answer = match tokio::time::timeout(LIMIT, self.exchange(&mut connection)).await {
+        let connection = OnceLock::new();
+        let answer = match tokio::time::timeout(LIMIT, self.exchange(&connection)).await {
             Ok(answer) => answer,
             Err(_) => Err(anyhow!("no answer within {LIMIT:?}")),
         };
-        answer.map_err(|problem| Lost { connection, problem })
+        answer.map_err(|problem| Lost { connection: connection.into_inner(), problem })
     }
 
-    async fn exchange(&self, connection: &mut Option<(SocketAddr, SocketAddr)>) -> anyhow::Result<String> {
+    async fn exchange(&self, connection: &OnceLock<(SocketAddr, SocketAddr)>) -> anyhow::Result<String> {
         let address = (self.resolve)().with_context(|| format!("{} has no address", self.host))?;
-        let mut note = |own| *connection = Some((own, address));
-        let stream = match (connect(address, &mut note).await, carried::carrier(address)) {
-            (Err(error), Some(carrier)) if error.kind() == ErrorKind::ConnectionRefused => {
-                connect(carrier, note).await?
-            }
-            (connected, _) => connected?,
+        let note = |own| {
+            connection.get_or_init(|| (own, address));
         };
+        let stream = carried::connect_by(address, |address| connect(address, note)).await?;
         let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
         let driver = tokio::spawn(connection);
         let request = Request::get(&self.path).header("host", &self.host).header("connection", "close");

@@ -35,10 +35,19 @@ pub fn refused(address: SocketAddr, carrier: SocketAddr) -> String {
 /// # Errors
 /// If nothing listens at either.
 pub async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
-    match (TcpStream::connect(address).await, carrier(address)) {
-        (Err(error), Some(carrier)) if error.kind() == io::ErrorKind::ConnectionRefused => {
-            TcpStream::connect(carrier).await.map_err(|_| error)
-        }
+    connect_by(address, TcpStream::connect).await
+}
+
+/// Does the same with a caller's own way to connect.
+///
+/// # Errors
+/// Likewise.
+pub async fn connect_by<F>(address: SocketAddr, connect: impl Fn(SocketAddr) -> F) -> io::Result<TcpStream>
+where
+    F: Future<Output = io::Result<TcpStream>>,
+{
+    match (connect(address).await, carrier(address)) {
+        (Err(error), Some(carrier)) if error.kind() == io::ErrorKind::ConnectionRefused => connect(carrier).await,
         (result, _) => result,
     }
 }
