@@ -1,17 +1,20 @@
 //! Keeps the caches warm, takes part in leader election, and runs the controllers while it leads.
 
+use std::convert::Infallible;
 use std::sync::Arc;
+use std::time::Duration;
 
 use anyhow::{Context, bail};
-use squall_client::{Client, Elector, ElectorConfig, Gate, Term, over_tls};
+use squall_client::{Client, Elector, ElectorConfig, Gate, Rest, Term, over_tls};
 use squall_process::faults::may_see;
 use squall_process::faults::mutants::Mutant;
 use squall_process::flags::ControllerManagerFlags;
 use squall_process::{Timing, Work, tls};
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use crate::controllers::{self, Start};
-use crate::runtime::Caches;
+use crate::runtime::{CachedKind, Caches};
 
 /// Runs until `stopping` is cancelled.
 pub fn run(flags: ControllerManagerFlags, stopping: CancellationToken) -> Work {
@@ -34,17 +37,46 @@ async fn work(flags: ControllerManagerFlags, stopping: CancellationToken) -> any
         retry: timing.leader_retry,
         clock: squall_process::faults::now,
     };
+    let (idle, is_idle) = watch::channel(false);
+    let elector = Elector::new(config, client.clone(), caches.leases.clone()).resting(rest(&timing, is_idle));
     tracing::info!(name = flags.name, ?timing, "started");
     tokio::select! {
+        never = note_idleness(&caches, timing.leader_lease.saturating_mul(2), idle) => match never {},
         error = caches.follow(&client) => bail!("a watch failed permanently: {error}"),
         error = client.follow_apiservers() => bail!("the watch of the apiservers failed permanently: {error}"),
-        () = lead(config, &client, &caches, &chosen, timing, &stopping) => Ok(()),
+        () = lead(elector, &client, &caches, &chosen, timing, &stopping) => Ok(()),
+    }
+}
+
+/// Returns how a leader rests: it renews its Lease with the nodes, so that an idle cluster writes all Leases at once. The Lease
+/// lasts three such periods, so a standby never takes over sooner than from a leader that works. `None` if the nodes are so
+/// slow that a takeover would wait for long.
+fn rest(timing: &Timing, is_idle: watch::Receiver<bool>) -> Option<Rest> {
+    let period = timing.node_renew;
+    (period <= Duration::from_secs(1)).then(|| Rest { is_idle, period, duration: period.saturating_mul(3) })
+}
+
+/// Says whether nothing has changed for a time but Leases and nodes, whose heartbeats never end.
+async fn note_idleness(caches: &Caches, quiet: Duration, idle: watch::Sender<bool>) -> Infallible {
+    loop {
+        // Anew each time: while there is much to do, the first change is enough.
+        let mut changes = caches.changes();
+        let activity = async {
+            while changes.recv().await.is_ok_and(|change| matches!(change.kind, CachedKind::Lease | CachedKind::Node)) {
+            }
+        };
+        if *idle.borrow() {
+            activity.await;
+            idle.send_replace(false);
+        } else if tokio::time::timeout(quiet, activity).await.is_err() {
+            idle.send_replace(true);
+        }
     }
 }
 
 /// Serves one term of leadership after another, until asked to stop.
 async fn lead(
-    config: ElectorConfig,
+    mut elector: Elector,
     client: &Client,
     caches: &Caches,
     chosen: &[Start],
@@ -55,7 +87,6 @@ async fn lead(
         () = caches.complete() => {}
         () = stopping.cancelled() => return,
     }
-    let mut elector = Elector::new(config, client.clone(), caches.leases.clone());
     loop {
         let term = tokio::select! {
             term = elector.win() => term,

@@ -28,7 +28,7 @@ pub struct Config {
     pub network: Arc<dyn Network>,
     /// Port to use instead of the other members' own, to reach them through a link.
     pub link_port: Option<u16>,
-    /// Interval of the leader's heartbeats.
+    /// Interval at which the leader repeats a heartbeat that has no answer (`pace`).
     pub heartbeat: Duration,
     /// Minimum and maximum election timeout; each timeout is a random time between the two.
     pub election: (Duration, Duration),

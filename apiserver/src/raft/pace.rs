@@ -12,7 +12,7 @@ use super::types::{Raft, TypeConfig};
 
 /// The times of a group.
 pub struct Pace {
-    /// Interval of the heartbeats of a leader that sends no entries.
+    /// Interval of the heartbeats to a follower that does not answer.
     pub heartbeat: Duration,
     /// The least and the most of an election timeout. Before it begins, a follower trusts its leader for the most.
     pub election: (Duration, Duration),
@@ -21,10 +21,8 @@ pub struct Pace {
 /// The state of a member, as far as it decides what is due.
 #[derive(Debug, Clone, Copy)]
 enum Observed {
-    /// It leads, and has appended nothing since the last look.
-    Idle,
-    /// It leads and appends. The follower that has been silent longest has been so for this time.
-    Appending(Duration),
+    /// It leads. The follower that has been silent longest has been so for this time.
+    Leading(Duration),
     /// It follows a leader that has been silent for this time.
     Following(Duration),
     /// It knows no leader.
@@ -45,7 +43,7 @@ enum Due {
 impl Pace {
     /// Keeps a member's pace until raft stops. The reason is reported by whoever waits for that.
     pub async fn keep(self, raft: Raft) -> Result<(), Fatal<TypeConfig>> {
-        let (mut leadership, mut last_index) = (raft.server_metrics(), None);
+        let mut leadership = raft.server_metrics();
         loop {
             // Any change from here on ends the wait below.
             let (leads, has_leader) = {
@@ -53,7 +51,7 @@ impl Pace {
                 (known.state == ServerState::Leader, known.current_leader.is_some_and(|leader| leader != known.id))
             };
             let observed = match (leads, has_leader) {
-                (true, _) => as_leader(&raft, &mut last_index),
+                (true, _) => Observed::Leading(longest_silence(&raft)),
                 (false, true) => {
                     let heard = raft.with_raft_state(|state| state.vote_last_modified()).await?;
                     Observed::Following(heard.map_or(Duration::MAX, |at| at.elapsed()))
@@ -75,24 +73,21 @@ impl Pace {
     fn due(&self, observed: Observed) -> Due {
         let (least, most) = self.election;
         match observed {
-            // An entry does what a heartbeat does, and the next renewal of a Lease is near.
-            Observed::Appending(silence) if silence < least => Due::Nothing(least.saturating_sub(silence)),
-            Observed::Appending(_) | Observed::Idle => Due::Heartbeat,
+            // An entry does what a heartbeat does. A follower waits three times as long before it stands for election.
+            Observed::Leading(silence) if silence < least => Due::Nothing(least.saturating_sub(silence)),
+            Observed::Leading(_) => Due::Heartbeat,
             Observed::Following(silence) if silence < most => Due::Nothing(most.saturating_sub(silence)),
             Observed::Following(_) | Observed::Leaderless => Due::Ticks,
         }
     }
 }
 
-fn as_leader(raft: &Raft, last_index: &mut Option<u64>) -> Observed {
+fn longest_silence(raft: &Raft) -> Duration {
     let metrics = raft.metrics();
     let metrics = metrics.borrow_watched();
-    if std::mem::replace(last_index, metrics.last_log_index) == metrics.last_log_index {
-        return Observed::Idle;
-    }
     let followers = metrics.heartbeat.iter().flatten().filter(|(id, _)| **id != metrics.id);
     let silences = followers.map(|(_, heard)| heard.map_or(Duration::MAX, |at| at.elapsed()));
-    Observed::Appending(silences.max().unwrap_or_default())
+    silences.max().unwrap_or_default()
 }
 
 #[cfg(test)]
@@ -104,9 +99,8 @@ mod tests {
         let ms = Duration::from_millis;
         let pace = Pace { heartbeat: ms(100), election: (ms(250), ms(500)) };
         for (observed, due) in [
-            (Observed::Idle, Due::Heartbeat),
-            (Observed::Appending(ms(50)), Due::Nothing(ms(200))),
-            (Observed::Appending(ms(250)), Due::Heartbeat),
+            (Observed::Leading(ms(50)), Due::Nothing(ms(200))),
+            (Observed::Leading(ms(250)), Due::Heartbeat),
             (Observed::Following(ms(100)), Due::Nothing(ms(400))),
             (Observed::Following(ms(500)), Due::Ticks),
             (Observed::Leaderless, Due::Ticks),

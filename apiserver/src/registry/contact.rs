@@ -11,10 +11,13 @@ use tokio::time::Instant;
 
 use super::Registry;
 
-/// Interval between quorum checks.
+/// Committed entries show the quorum. It is checked when none has come for this long: an idle cluster renews its Leases
+/// each second.
+const QUIET: Duration = Duration::from_millis(1_100);
+/// The least interval between the checks that follow a failed one.
 const PERIOD: Duration = Duration::from_millis(500);
-/// While committed entries arrive, they show the quorum, and only one in so many checks is made.
-const RARELY: u32 = 4;
+/// While entries come, it is checked once in so many quiet times all the same: a member may hear and not be heard.
+const RARELY: u32 = 2;
 /// Timeout of a quorum check.
 const LIMIT: Duration = Duration::from_millis(700);
 /// Number of failed checks after which the quorum is unreachable. An election takes less time.
@@ -36,19 +39,23 @@ impl Registry {
     pub async fn keep_contact(&self) -> Infallible {
         let (mut silences, mut applied) = (0_u32, self.member().view().watch_applied());
         loop {
-            for _ in 0..RARELY {
+            for _ in 0..if silences == 0 { RARELY } else { 0 } {
                 applied.mark_unchanged();
-                tokio::time::sleep(PERIOD).await;
-                if silences > 0 || !applied.has_changed().unwrap_or(false) {
+                tokio::time::sleep(QUIET).await;
+                if !applied.has_changed().unwrap_or(false) {
                     break;
                 }
             }
-            let answers = self.member().is_in_touch(later(Instant::now(), LIMIT)).await;
+            let asked = Instant::now();
+            let answers = self.member().is_in_touch(later(asked, LIMIT)).await;
             silences = if answers { 0 } else { silences.saturating_add(1) };
             let lost = silences >= SILENCES;
             let changed = self.inner.contact.lost.send_if_modified(|known| std::mem::replace(known, lost) != lost);
             if changed {
                 tracing::warn!(lost, "contact with the other apiservers has changed");
+            }
+            if !answers {
+                tokio::time::sleep_until(later(asked, PERIOD)).await;
             }
         }
     }

@@ -7,8 +7,10 @@ use jiff::Timestamp;
 use squall_api::coordination::v1::{Lease, LeaseSpec};
 use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::MicroTime;
+use squall_api::timing::later;
 use squall_process::until_beat;
 use squall_proto::squall::api::v1::Fence;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use crate::api::Api;
@@ -37,11 +39,6 @@ pub struct ElectorConfig {
 }
 
 impl ElectorConfig {
-    /// Returns the duration as a Lease records it: in whole seconds.
-    fn recorded_duration(&self) -> i32 {
-        i32::try_from(self.duration.as_secs()).unwrap_or(i32::MAX).max(1)
-    }
-
     /// Whether the candidate may take a Lease whose record has not changed for this long by its own clock. client-go:
     /// `tryAcquireOrRenew`.
     fn may_take(&self, record: &LeaseSpec, unchanged: Duration) -> bool {
@@ -54,10 +51,26 @@ impl ElectorConfig {
     fn validity(&self, record: &LeaseSpec) -> Duration {
         match record.lease_duration_seconds.unwrap_or(0) {
             // The holder is configured as this candidate is, and the record lacks the fraction of a second.
-            seconds if seconds == self.recorded_duration() => self.duration,
+            seconds if seconds == recorded(self.duration) => self.duration,
             seconds => Duration::from_secs(u64::try_from(seconds).unwrap_or(0)),
         }
     }
+}
+
+/// Returns a duration as a Lease records it: in whole seconds.
+fn recorded(duration: Duration) -> i32 {
+    i32::try_from(duration.as_secs()).unwrap_or(i32::MAX).max(1)
+}
+
+/// How a leader holds its Lease while it has nothing to do: it renews it less often, and for longer.
+#[derive(Debug, Clone)]
+pub struct Rest {
+    /// Whether it has nothing to do.
+    pub is_idle: watch::Receiver<bool>,
+    /// How often it renews the Lease then.
+    pub period: Duration,
+    /// How long the Lease lasts then, in whole seconds.
+    pub duration: Duration,
 }
 
 /// A term of an elected leader.
@@ -76,6 +89,7 @@ pub struct Elector {
     leases: Cache<Lease>,
     /// The record of the Lease as last seen, and the time since which it has not changed.
     observed: Option<(LeaseSpec, Instant)>,
+    rest: Option<Rest>,
 }
 
 impl Elector {
@@ -85,7 +99,13 @@ impl Elector {
         // A write that takes longer than a lease is of no use.
         let client = client.with_deadline(config.duration);
         let api = Api::new(client, &config.namespace);
-        Self { config, api, leases, observed: None }
+        Self { config, api, leases, observed: None, rest: None }
+    }
+
+    /// Returns the same candidate, which rests when it leads and has nothing to do.
+    #[must_use]
+    pub fn resting(self, rest: Option<Rest>) -> Self {
+        Self { rest, ..self }
     }
 
     /// Returns the fence that the holder's writes carry.
@@ -140,7 +160,7 @@ impl Elector {
         lease.metadata.namespace.clone_from(&self.config.namespace);
         lease.spec = LeaseSpec {
             holder_identity: Some(self.config.identity.clone()),
-            lease_duration_seconds: Some(self.config.recorded_duration()),
+            lease_duration_seconds: Some(recorded(self.config.duration)),
             acquire_time: Some(now),
             renew_time: Some(now),
             lease_transitions: Some(transitions),
@@ -155,27 +175,41 @@ impl Elector {
 
     /// Renews the Lease as long as this candidate holds it. Returns when the Lease is lost.
     pub async fn hold(&mut self, term: &Term) {
-        let mut renewed = Instant::now();
-        let mut last = None;
+        // Kubernetes: renewDeadline is two thirds of the lease.
+        let deadline_of = |duration: Duration| later(Instant::now(), duration.mul_f64(2.0 / 3.0));
+        let (mut deadline, mut last) = (deadline_of(self.config.duration), None);
         loop {
-            tokio::time::sleep(until_beat(self.config.retry, SystemTime::now())).await;
-            match self.renew(term, last.take()).await {
-                Ok(Some(lease)) => {
-                    last = Some(lease);
-                    renewed = Instant::now();
-                }
+            let duration = self.next_renewal(last.as_ref()).await;
+            // A renewal without an answer may have made the Lease shorter.
+            deadline = deadline.min(deadline_of(duration));
+            match self.renew(term, last.take(), duration).await {
+                Ok(Some(lease)) => (deadline, last) = (deadline_of(duration), Some(lease)),
                 Ok(None) => return,
                 Err(error) => tracing::debug!(%error, "could not renew the lease"),
             }
-            // Kubernetes: renewDeadline is two thirds of the lease.
-            if renewed.elapsed().saturating_mul(3) >= self.config.duration.saturating_mul(2) {
+            if Instant::now() >= deadline {
                 return;
             }
         }
     }
 
+    /// Waits until the next renewal is due, and returns how long the Lease is to last then. It waits longer only after a
+    /// renewal that is known to have made the Lease longer, and only while there is nothing to do.
+    async fn next_renewal(&mut self, last: Option<&Lease>) -> Duration {
+        let beat = |period| tokio::time::sleep(until_beat(period, SystemTime::now()));
+        let seconds = last.and_then(|lease| lease.spec.lease_duration_seconds);
+        match self.rest.as_mut().filter(|rest| seconds == Some(recorded(rest.duration))) {
+            Some(rest) => tokio::select! {
+                () = beat(rest.period) => {}
+                Ok(_) = rest.is_idle.wait_for(|is_idle| !is_idle) => {}
+            },
+            None => beat(self.config.retry).await,
+        }
+        self.rest.as_ref().filter(|rest| *rest.is_idle.borrow()).map_or(self.config.duration, |rest| rest.duration)
+    }
+
     /// Renews the Lease, based on the last write or else on its current state; `None` if another process holds it.
-    async fn renew(&self, term: &Term, last: Option<Lease>) -> Result<Option<Lease>, Error> {
+    async fn renew(&self, term: &Term, last: Option<Lease>, duration: Duration) -> Result<Option<Lease>, Error> {
         let mut lease = match last {
             Some(lease) => lease,
             None => self.api.get(&self.config.name).await?,
@@ -184,6 +218,7 @@ impl Elector {
             return Ok(None);
         }
         lease.spec.renew_time = Some(MicroTime::from_timestamp((self.config.clock)()));
+        lease.spec.lease_duration_seconds = Some(recorded(duration));
         self.api.update(lease).await.map(Some)
     }
 

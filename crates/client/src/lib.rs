@@ -38,7 +38,7 @@ pub use access::{Identity, Review};
 pub use api::{Api, DeleteParams, manifest};
 pub use cache::{Cache, Change};
 pub use client::{Client, Gate, Passage};
-pub use election::{Elector, ElectorConfig, Term};
+pub use election::{Elector, ElectorConfig, Rest, Term};
 pub use endpoints::{Connect, over_tls};
 pub use error::Error;
 pub use journal::Journal;

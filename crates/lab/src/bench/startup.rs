@@ -8,7 +8,7 @@ use squall_client::PATIENCE;
 use squall_cluster::{Cluster, Lifetime, MemberName, Options, ThreadTime, Usage, wait_until_ready};
 
 /// How long a cluster runs before it counts as idle.
-const SETTLE: Duration = Duration::from_secs(3);
+const SETTLE: Duration = Duration::from_secs(5);
 
 /// The results.
 #[derive(Debug, Clone, Serialize)]

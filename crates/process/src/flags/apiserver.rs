@@ -62,7 +62,7 @@ pub struct ApiserverFlags {
     #[arg(long, value_name = "CIDR", default_value = "127.64.0.0/20")]
     pub service_cidr: Cidr,
 
-    /// Heartbeat interval of the Raft leader, in milliseconds [default: 100]
+    /// Interval at which the Raft leader repeats a heartbeat that has no answer, in milliseconds [default: 100]
     #[arg(long)]
     pub heartbeat_ms: Option<u64>,
 
