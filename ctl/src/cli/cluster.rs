@@ -87,6 +87,9 @@ pub struct ShapeArgs {
     /// Give each node processes of its own, however many there are
     #[arg(long)]
     pub processes: bool,
+    /// Run all nodes in one process, however few there are: it costs less, but no node can be frozen alone
+    #[arg(long, conflicts_with_all = ["processes", "links"])]
+    pub shared: bool,
     /// Timing: Kubernetes' constants, or all of them divided by ten [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,

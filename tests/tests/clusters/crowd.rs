@@ -79,3 +79,21 @@ async fn nodes_have_processes_of_their_own_if_asked_for() {
     assert!(refused.stderr.contains("0 to 192 nodes with processes of their own, not 200"), "{refused:?}");
     ctl.succeed("cluster down --delete").await.unwrap();
 }
+
+#[tokio::test]
+async fn few_nodes_share_a_process_on_request_and_an_idle_leader_rests() {
+    let (_folder, ctl) = Scratch::new().unwrap();
+    ctl.succeed("cluster up --detach --apiservers 1 --nodes 2 --shared").await.unwrap();
+    let processes = ["apiserver-0", "controller-manager-0", "controller-manager-1", "crowd-0"];
+    assert_eq!(running(&ctl).await.unwrap().keys().collect::<Vec<_>>(), processes);
+
+    let lease = |field| format!("get leases -n kube-system -o jsonpath={{.items[0].spec.{field}}}");
+    let (seconds, holder) = (lease("leaseDurationSeconds"), lease("holderIdentity"));
+    shows(&ctl, &seconds, |seconds| seconds == "3").await.unwrap();
+    ctl.succeed("create deployment web --image=luksa/kubia:v1").await.unwrap();
+    shows(&ctl, &seconds, |seconds| seconds == "1").await.unwrap();
+    shows(&ctl, &seconds, |seconds| seconds == "3").await.unwrap();
+    let leader = ctl.succeed(&holder).await.unwrap().stdout;
+    ctl.succeed(&format!("cluster kill {leader}")).await.unwrap();
+    shows(&ctl, &holder, |holder| holder.starts_with("controller-manager") && holder != leader).await.unwrap();
+}

@@ -99,14 +99,18 @@ fn sum(by_role: &BTreeMap<String, f64>) -> f64 {
 }
 
 async fn of_startup(table: &mut Table) -> anyhow::Result<()> {
-    let report = startup::run(&cluster(3, TimingProfile::Fast), 5, Duration::from_secs(5), drop).await?;
-    let idle = |of: fn(&Idle) -> f64| report.members.iter().map(of).sum();
-    table.note("from nothing until every node is ready", "s", median(report.ready_seconds));
-    table.note("CPU until then", "s", median(report.ready_cpu_seconds));
-    table.note("idle: CPU", "% of a core", idle(|member| member.cpu_percent));
-    table.note("idle: a second has", "wake-ups", idle(|member| member.wake_ups));
-    table.note("idle: memory", "MiB", idle(|member| member.proportional_mib));
-    table.note("the same, with shared pages counted for each process", "MiB", idle(|member| member.resident_mib));
+    for (crowd, with) in [(false, ""), (true, "`--shared`: ")] {
+        let options = Options { crowd, ..cluster(3, TimingProfile::Fast) };
+        let report = startup::run(&options, 5, Duration::from_secs(5), drop).await?;
+        let idle = |of: fn(&Idle) -> f64| report.members.iter().map(of).sum();
+        let mut note = |name: &str, unit, value| table.note(&format!("{with}{name}"), unit, value);
+        note("from nothing until every node is ready", "s", median(report.ready_seconds));
+        note("CPU until then", "s", median(report.ready_cpu_seconds));
+        note("idle: CPU", "% of a core", idle(|member| member.cpu_percent));
+        note("idle: a second has", "wake-ups", idle(|member| member.wake_ups));
+        note("idle: memory", "MiB", idle(|member| member.proportional_mib));
+        note("the same, with shared pages counted for each process", "MiB", idle(|member| member.resident_mib));
+    }
     Ok(())
 }
 

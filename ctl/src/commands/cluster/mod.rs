@@ -202,7 +202,7 @@ pub fn options_of_shape(shape: &ShapeArgs) -> Result<Options, Failure> {
         ..Options::default()
     };
     let options = options.with_nodes(shape.nodes.unwrap_or(NODES));
-    Ok(Options { crowd: options.crowd && !shape.processes, ..options })
+    Ok(Options { crowd: (options.crowd || shape.shared) && !shape.processes, ..options })
 }
 
 fn sorted(parts: &[Part]) -> Vec<Part> {
@@ -217,6 +217,7 @@ fn is_as_asked(has: &Options, asked: &ShapeArgs, wanted: &Options) -> bool {
         && (asked.timing.is_none() || has.timing == wanted.timing)
         && (asked.images.is_none() || has.images == wanted.images)
         && (!asked.processes || !has.crowd)
+        && (!asked.shared || has.crowd)
         && (!asked.strict_images || has.strict_images)
         && (!asked.links || has.links)
         && (!asked.retry_backends || has.retry_backends)
