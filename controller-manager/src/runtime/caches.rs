@@ -57,6 +57,8 @@ impl ObjectChange {
 
 macro_rules! caches {
     (@cache Pod) => { Cache::grouped(|pod: &Pod| &pod.spec.node_name) };
+    (@cache ConfigMap) => { Cache::new().transformed(metadata_of) };
+    (@cache Secret) => { Cache::new().transformed(metadata_of) };
     (@cache $kind:ident) => { Cache::new() };
     (cached: { $($field:ident: $kind:ident),* $(,)? }, uncached: { $($uncached:ident),* $(,)? } $(,)?) => {
         /// A kind that has a cache. A decision can read no other kind.
@@ -205,6 +207,18 @@ macro_rules! caches {
             }
         }
     };
+}
+
+/// The kinds of which a cache has nothing but owners, finalizers and the other small fields of the metadata: only the garbage
+/// collector reads them, and their data may be a megabyte each. `executor` writes them by a patch.
+pub(super) const METADATA_ONLY: [Kind; 2] = [Kind::ConfigMap, Kind::Secret];
+
+fn metadata_of<K: Meta + Default>(mut whole: K) -> K {
+    let mut kept = K::default();
+    let metadata = std::mem::take(whole.meta_mut());
+    // kubectl keeps a copy of all data in an annotation.
+    *kept.meta_mut() = ObjectMeta { annotations: Default::default(), managed_fields: Vec::new(), ..metadata };
+    kept
 }
 
 /// Number of changes that a slow controller may lag behind before it has to reconcile all keys.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use futures_util::future::{BoxFuture, FutureExt, join_all};
-use serde_json::json;
+use serde_json::{Map, json};
 use squall_api::autoscaling::v1::Scale;
 use squall_api::happening::{EventType, Happening};
 use squall_api::meta::parse_resource_version;
@@ -13,7 +13,7 @@ use squall_client::events::Recorder;
 use squall_client::{Api, Client, DeleteRequest, Error, Reason, Reply, ResourceRef, Shown, manifest};
 
 use super::action::Action;
-use super::caches::CachedKind;
+use super::caches::{CachedKind, METADATA_ONLY};
 
 /// The owner of the number of replicas that a controller sets (Kubernetes: the user agent).
 const MANAGER: &str = "kube-controller-manager";
@@ -162,7 +162,7 @@ impl Executor {
                 let collection = ResourceRef::collection(object.kind(), &object.meta().namespace);
                 self.client.create(&collection, manifest(&object), Default::default()).await
             }
-            Action::Update(object) => self.client.update(&place(&object), manifest(&object), Default::default()).await,
+            Action::Update(object) => self.update(&place(&object), &object).await,
             Action::UpdateStatus(object) => {
                 self.client.update(&place(&object).part("status"), manifest(&object), Default::default()).await
             }
@@ -171,7 +171,7 @@ impl Executor {
             }
             Action::SetOwners { mut object, owners } => {
                 object.meta_mut().owner_references = owners;
-                self.client.update(&place(&object), manifest(&object), Default::default()).await
+                self.update(&place(&object), &object).await
             }
             Action::Delete { kind, namespace, name, uid, propagation } => {
                 let how = DeleteRequest { propagation_policy: propagation.to_owned(), ..Default::default() };
@@ -214,6 +214,17 @@ impl Executor {
             | Action::Scale { .. } => return Ok(None),
         };
         reply.map(Some)
+    }
+
+    /// Writes a changed object of a cache, if it is still the stored one. What the cache has left out stays as it is.
+    async fn update(&self, resource: &ResourceRef, object: &Object) -> Result<Reply, Error> {
+        if !METADATA_ONLY.contains(&object.kind()) {
+            return self.client.update(resource, manifest(object), Default::default()).await;
+        }
+        let whole = object.to_json();
+        let changed = ["resourceVersion", "ownerReferences", "finalizers"]
+            .map(|field| (field.to_owned(), whole["metadata"][field].clone()));
+        self.client.patch(resource, &json!({"metadata": Map::from_iter(changed)}), Default::default()).await
     }
 
     async fn delete_all(&self, collection: &ResourceRef) -> Result<(), Error> {

@@ -28,11 +28,13 @@ pub struct Change<K> {
 /// A cache of the objects of one kind. Clones share the objects.
 pub struct Cache<K> {
     inner: Arc<Inner<K>>,
+    /// Returns what is kept of an object.
+    transform: fn(K) -> K,
 }
 
 impl<K> Clone for Cache<K> {
     fn clone(&self) -> Self {
-        Self { inner: self.inner.clone() }
+        Self { inner: self.inner.clone(), transform: self.transform }
     }
 }
 
@@ -133,7 +135,14 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
     #[must_use]
     pub fn grouped(group_of: fn(&K) -> &str) -> Self {
         let objects = Objects { by_key: BTreeMap::new(), by_owner: HashMap::new(), by_group: HashMap::new(), group_of };
-        Self { inner: Arc::new(Inner { objects: RwLock::new(objects), revision: watch::Sender::new(0) }) }
+        let inner = Arc::new(Inner { objects: RwLock::new(objects), revision: watch::Sender::new(0) });
+        Self { inner, transform: std::convert::identity }
+    }
+
+    /// Returns the same cache, which keeps only a part of each object. client-go: `SetTransform`.
+    #[must_use]
+    pub fn transformed(self, transform: fn(K) -> K) -> Self {
+        Self { transform, ..self }
     }
 
     /// Follows the collection and calls `changed` after each change. Returns only on an error that a retry cannot fix.
@@ -152,7 +161,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         match event {
             Event::Begin => *seen = Some(BTreeSet::new()),
             Event::Applied(object, revision) => {
-                let new: Arc<K> = Arc::new(typed(fitted(*object))?);
+                let new: Arc<K> = Arc::new((self.transform)(typed(fitted(*object))?));
                 if let Some(seen) = seen {
                     seen.insert(key(new.as_ref()));
                 }
@@ -191,7 +200,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
 
     /// Inserts one object as if the watch had delivered it at a revision. For tests of code that reads caches.
     pub fn show(&self, object: K, revision: u64) {
-        self.write().insert(Arc::new(object));
+        self.write().insert(Arc::new((self.transform)(object)));
         self.reached(revision);
     }
 

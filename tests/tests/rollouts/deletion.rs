@@ -95,3 +95,30 @@ async fn a_circle_of_owners_goes_in_the_foreground() {
     .await
     .unwrap();
 }
+
+/// The collector knows nothing of a secret but its owners and finalizers.
+#[tokio::test]
+async fn an_orphaned_secret_keeps_all_but_its_owner() {
+    let lab = Lab::of(1, 1, 0).await.unwrap();
+    let ctl = lab.ctl().unwrap();
+    ctl.succeed("create configmap owner").await.unwrap();
+    let uid = ctl.succeed("get configmap owner -o jsonpath={.metadata.uid}").await.unwrap().stdout;
+    let owners = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid}]);
+    let metadata = json!({"name": "key", "namespace": "default", "annotations": {"a": "b"}, "ownerReferences": owners});
+    create(&lab, Kind::Secret, json!({"metadata": metadata, "data": {"key": "c2VjcmV0"}})).await;
+    // The collector has seen the secret once it has collected a later one.
+    let lost = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": "0"}]);
+    let metadata = json!({"name": "lost", "namespace": "default", "ownerReferences": lost});
+    create(&lab, Kind::Secret, json!({"metadata": metadata})).await;
+    wait_for("the secret without an owner to go", || async {
+        let secrets = lab.list(Kind::Secret).await.unwrap();
+        holds(secrets.len() == 1, secrets.len())
+    })
+    .await
+    .unwrap();
+    ctl.succeed("delete configmap owner --cascade=orphan").await.unwrap();
+    let secret = lab.list(Kind::Secret).await.unwrap()[0].to_json();
+    let seen =
+        [&secret["data"]["key"], &secret["metadata"]["annotations"]["a"], &secret["metadata"]["ownerReferences"]];
+    assert_eq!(seen, [&json!("c2VjcmV0"), &json!("b"), &Value::Null]);
+}
