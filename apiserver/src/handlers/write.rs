@@ -1,7 +1,7 @@
 //! The verbs that change objects.
 
 use bytes::Bytes;
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, FutureExt, join_all};
 use prost::Message;
 use prost_types::Any;
 use squall_api::apply::OnConflict;
@@ -47,6 +47,9 @@ pub struct Deleting {
     pub version: String,
 }
 
+/// A write under way. Its state is thousands of bytes, of which each caller would have room for a copy without the box.
+type Writing = BoxFuture<'static, Result<Reply, Error>>;
+
 fn no_manager() -> Error {
     let mut errors = Errors::default();
     errors.required(&Path::new("fieldManager"), "is required for apply patch");
@@ -63,11 +66,11 @@ const MAX_RECORDED: usize = 256;
 impl Handlers {
     /// Makes a write with a body of this length by the rules of the most recent definition of a custom kind: as long as these
     /// are others than those that it went by, it is made again. The store refuses a write by rules that have been replaced.
-    async fn write<W: Future<Output = Result<Reply, Error>> + Send + 'static>(
+    async fn write(
         &self,
         resource: &ResourceRef,
         bytes: usize,
-        write: impl Fn(Self, ResourceRef) -> W,
+        write: impl Fn(Self, ResourceRef) -> Writing,
     ) -> Result<Reply, Error> {
         self.registry.know_roles(resource.kind).await?;
         let mut resource = resource.clone();
@@ -87,13 +90,7 @@ impl Handlers {
     }
 
     /// Runs a write on this thread or, if it is heavy, on the one for such.
-    async fn placed(
-        &self,
-        resource: &ResourceRef,
-        bytes: usize,
-        write: impl Future<Output = Result<Reply, Error>> + Send + 'static,
-    ) -> Result<Reply, Error> {
-        let write = Box::pin(write);
+    async fn placed(&self, resource: &ResourceRef, bytes: usize, write: Writing) -> Result<Reply, Error> {
         match self.registry.heavy_thread(resource, bytes) {
             None => write.await,
             Some(heavy) => {
@@ -107,7 +104,7 @@ impl Handlers {
     pub async fn create(&self, resource: &ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("create", resource, options);
         self.authorize(Verb::Create, resource)?;
-        let create = |handlers: Self, resource| handlers.create_here(resource, body.clone(), options.clone());
+        let create = |handlers: Self, resource| handlers.create_here(resource, body.clone(), options.clone()).boxed();
         self.write(resource, body.len(), create).await
     }
 
@@ -179,7 +176,7 @@ impl Handlers {
         let creations = events.into_iter().enumerate().map(|(number, event)| {
             let options = WriteOptions { request_id: Some(numbered(id, number)), ..WriteOptions::default() };
             let (options, events_of) = (self.on_behalf(options), &events_of);
-            async move { self.create_object(events_of, Body::Object(event), &options).await }
+            async move { self.create_object(events_of, Body::Object(event), &options).await }.boxed()
         });
         let errors: Vec<Error> = join_all(creations).await.into_iter().filter_map(Result::err).collect();
         // The client retries these errors on another member, which recognizes the events that were already created.
@@ -194,7 +191,7 @@ impl Handlers {
     pub async fn update(&self, resource: &ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("update", resource, options);
         self.authorize(Verb::Update, resource)?;
-        let update = |handlers: Self, resource| handlers.update_here(resource, body.clone(), options.clone());
+        let update = |handlers: Self, resource| handlers.update_here(resource, body.clone(), options.clone()).boxed();
         self.write(resource, body.len(), update).await
     }
 
@@ -225,7 +222,7 @@ impl Handlers {
     pub async fn patch(&self, resource: &ResourceRef, body: PatchBody, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("patch", resource, options);
         self.authorize(Verb::Patch, resource)?;
-        let patch = |handlers: Self, resource| handlers.patch_here(resource, body.clone(), options.clone());
+        let patch = |handlers: Self, resource| handlers.patch_here(resource, body.clone(), options.clone()).boxed();
         self.write(resource, body.bytes.len(), patch).await
     }
 

@@ -295,6 +295,8 @@ impl Registry {
             change.writes.push(put(&key, written));
         }
         charges.add_to(&mut change)?;
+        // Freed while it is in the processor's cache: the next write takes the same memory.
+        drop((old, beside));
         match self.write(change, id, job.attempt(number), job.options).await? {
             Written::At(revision) if remove => {
                 Ok(Tried::Written(Changed { object: versioned(new, revision), removed: true }))

@@ -30,6 +30,9 @@ const REMEMBERED: usize = 4_096;
 /// An event that waits: the host that it is reported from, and its time.
 type Waiting = (Happening, Arc<str>, Timestamp);
 
+/// Events by what they tell. An event is large, and a map that grows moves its values.
+type Events = HashMap<Happening, Box<Event>>;
+
 /// Records events. Clones share the queue.
 #[derive(Clone)]
 pub struct Recorder {
@@ -71,10 +74,10 @@ impl Recorder {
 
 /// Creates the queued events, many at a time. A repetition increments the count of the earlier event.
 async fn record_all(client: Client, component: &'static str, mut receiver: mpsc::Receiver<Waiting>) {
-    let mut told: HashMap<Happening, Event> = HashMap::new();
+    let mut told = Events::new();
     let (mut correlator, mut waiting) = (Correlator::default(), Vec::new());
     while receiver.recv_many(&mut waiting, BATCH).await > 0 {
-        let mut new: HashMap<Happening, Event> = HashMap::new();
+        let mut new = Events::with_capacity(waiting.len());
         for (happening, host, at) in waiting.drain(..) {
             let source = EventSource { component: component.to_owned(), host: host.to_string() };
             let Some(Correlated { key, message }) = correlator.correlate(happening, at) else { continue };
@@ -119,10 +122,10 @@ async fn repeat(client: &Client, event: &Event) -> Result<(), Error> {
     api.patch(&event.metadata.name, &patch).await.map(drop)
 }
 
-async fn record_new(client: &Client, new: &HashMap<Happening, Event>) {
+async fn record_new(client: &Client, new: &Events) {
     let mut by_namespace: HashMap<&str, Vec<Any>> = HashMap::new();
     for event in new.values() {
-        by_namespace.entry(&event.metadata.namespace).or_default().push(Object::from(event.clone()).to_any());
+        by_namespace.entry(&event.metadata.namespace).or_default().push(Object::Event(event.clone()).to_any());
     }
     for (namespace, events) in by_namespace {
         match client.record(namespace, events).await {
@@ -132,10 +135,10 @@ async fn record_new(client: &Client, new: &HashMap<Happening, Event>) {
     }
 }
 
-fn event(source: &EventSource, happening: &Happening, message: String, now: Timestamp) -> Event {
+fn event(source: &EventSource, happening: &Happening, message: String, now: Timestamp) -> Box<Event> {
     let object = &happening.object;
     let namespace = if object.namespace.is_empty() { "default" } else { &object.namespace };
-    let mut event = Event {
+    let mut event = Box::new(Event {
         involved_object: ObjectReference {
             api_version: object.api_version.clone(),
             kind: object.kind.to_owned(),
@@ -155,7 +158,7 @@ fn event(source: &EventSource, happening: &Happening, message: String, now: Time
         reporting_component: source.component.clone(),
         reporting_instance: source.host.clone(),
         ..Event::default()
-    };
+    });
     // Kubernetes: the object's name and the time in hexadecimal nanoseconds.
     event.metadata.name = format!("{}.{:x}", object.name, now.as_nanosecond());
     event.metadata.namespace = namespace.to_owned();

@@ -21,6 +21,7 @@ mod service;
 pub(crate) mod services;
 mod tasks;
 mod tokens;
+pub(crate) mod turns;
 pub(crate) mod volumes;
 pub(crate) mod worker;
 
@@ -44,6 +45,7 @@ use node::NodeAgent;
 use placed::Placed;
 use routes::ServedNode;
 use tokio_util::sync::CancellationToken;
+use turns::Turns;
 use volumes::Volumes;
 use worker::Tools;
 
@@ -96,6 +98,7 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
             addresses: Arc::new(Mutex::new(AddressPool::new(range))),
             services: placed.services.clone(),
             line: Line::new(),
+            turns: Turns::default(),
             volumes,
         },
         placed: placed.clone(),

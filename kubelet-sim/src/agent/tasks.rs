@@ -207,7 +207,8 @@ pub fn refresh(inbox: &Inbox, tools: Tools, pod: Arc<Pod>, pod_ip: String) {
 
 /// Does some work in a task of its own, which ends with the worker: a kubelet that is gone does nothing more.
 fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
-    let inbox = inbox.clone();
+    // In a box: the task would have room for it twice.
+    let (inbox, work) = (inbox.clone(), Box::pin(work));
     tokio::spawn(async move {
         tokio::select! {
             () = inbox.closed() => {}

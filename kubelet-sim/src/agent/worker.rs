@@ -22,6 +22,7 @@ use super::admission::Refusal;
 use super::probes;
 use super::runtime_client::Runtime;
 use super::tasks::{ContainerTask, moment, refresh};
+use super::turns::{Ticket, Turn, Turns};
 use super::volumes::Volumes;
 use crate::lifecycle::{
     Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, StartProblem,
@@ -49,6 +50,7 @@ pub struct Tools {
     pub addresses: Arc<Mutex<AddressPool>>,
     pub services: Cache<Service>,
     pub line: Line,
+    pub turns: Turns,
     pub volumes: Arc<Volumes>,
 }
 
@@ -84,9 +86,9 @@ pub fn start(tools: Tools, pod: Arc<Pod>, refusal: Option<Refusal>) -> (Inbox, J
     let rule = if Mutant::NoReadiness.is_on() { ReadinessRule::Assumed } else { ReadinessRule::Probed };
     let views = Views::new(&pod, rule);
     let refreshed_at = next_refresh(&tools.timing, &pod);
-    let (inbox, recorded) = (sender.clone(), Vec::new());
+    let (inbox, recorded, ticket) = (sender.clone(), Vec::new(), Ticket::default());
     let worker =
-        Worker { tools, pod, refusal, views, probing, address, inbox, recorded, refreshed_at, finished: false };
+        Worker { tools, pod, refusal, views, probing, address, inbox, recorded, ticket, refreshed_at, finished: false };
     let task = tokio::spawn(worker.run(receiver));
     (sender, task)
 }
@@ -123,6 +125,7 @@ struct Worker {
     inbox: Inbox,
     /// The events recorded since the status was last written.
     recorded: Vec<PodEvent>,
+    ticket: Ticket,
     /// When the volumes are brought up to date; `None` if what is in them cannot change.
     refreshed_at: Option<tokio::time::Instant>,
     finished: bool,
@@ -135,7 +138,9 @@ impl Worker {
         let mut known = false;
         loop {
             let refreshed_at = self.refreshed_at.filter(|_| !self.finished);
+            let mut turn = None;
             tokio::select! {
+                called = self.ticket.called() => turn = called,
                 message = receiver.recv() => match message {
                     Some(message) => {
                         known |= matches!(*message, Message::Containers(_) | Message::Pod(_));
@@ -154,7 +159,7 @@ impl Worker {
             }
             if known && !self.finished {
                 // In a box: most of the time, most workers wait, and should be small.
-                wake = Box::pin(self.look()).await;
+                wake = Box::pin(self.look(turn)).await;
             }
         }
     }
@@ -278,7 +283,7 @@ impl Worker {
     }
 
     /// Decides, acts and reports. Returns when to do so again.
-    async fn look(&mut self) -> Option<tokio::time::Instant> {
+    async fn look(&mut self, turn: Option<Turn>) -> Option<tokio::time::Instant> {
         if let Some(refusal) = self.refusal.take() {
             if self.report(refusal.status(&self.pod.status)).await {
                 self.record(refusal.event());
@@ -303,12 +308,17 @@ impl Worker {
                 self.recorded.push(event);
             }
         }
-        let reported = decision.status == self.pod.status || self.report(decision.status).await;
-        if reported {
-            self.recorded.clear();
-        } else {
-            return Some(later(tokio::time::Instant::now(), RETRY));
+        let wait = decision.wake_at.map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default());
+        let wake = wait.map(|wait| later(tokio::time::Instant::now(), wait));
+        if decision.status != self.pod.status {
+            let Some(_turn) = turn.or_else(|| self.ticket.ask(&self.tools.turns, &self.tools.line)) else {
+                return wake;
+            };
+            if !self.report(decision.status).await {
+                return Some(later(tokio::time::Instant::now(), RETRY));
+            }
         }
+        self.recorded.clear();
         if is_pod_terminal(&self.pod) && !self.views.all().iter().any(ContainerView::is_running) {
             // The pod may stay for long, and others may wait for its volumes.
             self.tools.volumes.attached.leave(&self.pod.metadata.uid);
@@ -320,8 +330,7 @@ impl Worker {
             self.finished = self.finish().await;
             return (!self.finished).then(|| later(tokio::time::Instant::now(), RETRY));
         }
-        let wait = decision.wake_at.map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default());
-        wait.map(|wait| later(tokio::time::Instant::now(), wait))
+        wake
     }
 
     fn task(&self, index: usize) -> Option<ContainerTask> {
@@ -354,8 +363,7 @@ impl Worker {
 
     /// Writes the status, and returns whether that succeeded. After a conflict, reads the pod again.
     async fn report(&mut self, status: squall_api::core::v1::PodStatus) -> bool {
-        let mut pod = self.pod.as_ref().clone();
-        pod.status = status;
+        let pod = Pod { metadata: self.pod.metadata.clone(), spec: self.pod.spec.clone(), status };
         let api: Api<Pod> = Api::new(self.tools.client.clone(), &pod.metadata.namespace);
         match api.update_status(pod).await {
             Ok(pod) => {

@@ -23,6 +23,7 @@ use crate::agent::node::NodeAgent;
 use crate::agent::placed::{ChangeSender, Placed, channel};
 use crate::agent::routes::ServedNode;
 use crate::agent::runtime_client::{Runtime, Way};
+use crate::agent::turns::Turns;
 use crate::agent::volumes::Volumes;
 use crate::agent::worker::Tools;
 use crate::line::Line;
@@ -39,6 +40,7 @@ pub struct Shared {
     pub plan: Plan,
     /// The certificate of the cluster's CA.
     pub ca: PathBuf,
+    pub turns: Turns,
 }
 
 /// A node.
@@ -143,7 +145,7 @@ impl Host {
     }
 
     fn new_kubelet(&self) -> Kubelet {
-        let Shared { client, recorder, timing, placed, nodes, tls, ca, .. } = self.shared.as_ref();
+        let Shared { client, recorder, timing, placed, nodes, tls, ca, turns, .. } = self.shared.as_ref();
         let line = self.line.clone();
         let passage: Passage = Arc::new(move || {
             let line = line.clone();
@@ -172,6 +174,7 @@ impl Host {
                 addresses: Arc::new(Mutex::new(AddressPool::new(self.range))),
                 services: placed.services.clone(),
                 line: self.line.clone(),
+                turns: turns.clone(),
                 volumes,
             },
             placed: placed.clone(),

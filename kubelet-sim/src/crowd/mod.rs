@@ -26,6 +26,7 @@ use tokio::time::Instant;
 use crate::agent::addresses::PodRange;
 use crate::agent::placed::Placed;
 use crate::agent::runtime_client::Way;
+use crate::agent::turns::Turns;
 use crate::agent::{client_of, services};
 use crate::line::Line;
 use crate::runtime::{Local, Plan};
@@ -88,6 +89,7 @@ async fn work(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTo
         tls: Arc::new(tls::server(&flags.tls)?),
         plan: plan.clone(),
         ca: flags.tls.ca.clone(),
+        turns: Turns::default(),
     });
     let start = later(Instant::now(), timing.node_renew);
     let phase = timing.node_renew.checked_div(u32::try_from(BEATS)?).unwrap_or_default();

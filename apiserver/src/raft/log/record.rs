@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use bytes::{Buf, Bytes};
 use prost::Message;
-use prost::encoding::{decode_varint, encode_varint};
+use prost::encoding::decode_varint;
 use squall_proto::squall::raft::v1 as proto;
 
 use crate::raft::types::{Entry, LogId, Vote};
@@ -32,18 +32,12 @@ const PURGE: u8 = 4;
 impl Record {
     /// Appends the record's bytes: tag, length, content.
     pub fn write(&self, out: &mut Vec<u8>) -> io::Result<()> {
-        let (tag, content) = match self {
-            Self::Append(entry) => (APPEND, wire::entry_to(entry)?.encode_to_vec()),
-            Self::Vote(vote) => (VOTE, wire::vote_to(vote).encode_to_vec()),
-            Self::Truncate(after) => {
-                (TRUNCATE, after.as_ref().map(wire::log_id_to).unwrap_or_default().encode_to_vec())
-            }
-            Self::Purge(upto) => (PURGE, wire::log_id_to(upto).encode_to_vec()),
-        };
-        out.push(tag);
-        encode_varint(content.len() as u64, out);
-        out.extend(content);
-        Ok(())
+        match self {
+            Self::Append(entry) => put(APPEND, &wire::entry_to(entry)?, out),
+            Self::Vote(vote) => put(VOTE, &wire::vote_to(vote), out),
+            Self::Truncate(after) => put(TRUNCATE, &after.as_ref().map(wire::log_id_to).unwrap_or_default(), out),
+            Self::Purge(upto) => put(PURGE, &wire::log_id_to(upto), out),
+        }
     }
 
     /// Reads the records of a frame's body, each with its byte range.
@@ -79,6 +73,11 @@ impl Record {
             other => Err(invalid(format!("unknown record tag {other}"))),
         }
     }
+}
+
+fn put(tag: u8, content: &impl Message, out: &mut Vec<u8>) -> io::Result<()> {
+    out.push(tag);
+    content.encode_length_delimited(out).map_err(invalid)
 }
 
 fn invalid(what: impl std::fmt::Display) -> io::Error {
