@@ -10,7 +10,7 @@
 
 use serde_json::Value;
 use squall_lab::scenario::built_in;
-use squall_tests::{Ctl, Output, Scratch};
+use squall_tests::{Ctl, Output, Scratch, wait_for};
 
 use crate::ALONE;
 
@@ -338,8 +338,12 @@ async fn nodes_are_cut_off_by_hand_and_writes_have_authors() {
         assert_eq!(done.code, 0, "{done:?}");
     }
     let logs = "logs deployment/kubia --request-timeout=2s";
-    let told = ctl.run(logs).await.unwrap();
-    assert!(told.code == 0 && told.stdout.contains("luksa/kubia:v1 listens"), "{told:?}");
+    // Without a probe, it is ready before it listens.
+    let listening = wait_for("the pod to listen", || async {
+        let told = ctl.run(logs).await.unwrap();
+        if told.stdout.contains("luksa/kubia:v1 listens") { Ok(told) } else { Err(format!("{told:?}")) }
+    });
+    let told = listening.await.unwrap();
     ctl.succeed("fault cut apiservers node-0 --one-way --reset").await.unwrap();
     let refused = ctl.run(logs).await.unwrap();
     assert_eq!((refused.code, refused.stdout.as_str()), (1, ""), "{refused:?}");
