@@ -45,6 +45,12 @@ impl Line {
         }
     }
 
+    /// Waits until the line is cut.
+    pub async fn closed(&self) {
+        // The sender lives as long as this line.
+        drop(self.cuts.subscribe().wait_for(|cuts| *cuts > 0).await);
+    }
+
     /// Does some work whenever the line carries: while it is cut, the work stands still.
     pub async fn carry<T>(&self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);

@@ -10,6 +10,9 @@ use openraft::error::Fatal;
 
 use super::types::{Raft, TypeConfig};
 
+/// The longest silence of a follower before it gets a heartbeat, unless heartbeats are to be rarer.
+const QUIET: Duration = Duration::from_millis(250);
+
 /// The times of a group.
 pub struct Pace {
     /// Interval of the heartbeats to a follower that does not answer.
@@ -72,8 +75,10 @@ impl Pace {
 
     fn due(&self, observed: Observed) -> Due {
         let (least, most) = self.election;
+        // Long election timeouts do not make a leader slow to learn who answers (`membership`).
+        let least = least.min(QUIET.max(self.heartbeat));
         match observed {
-            // An entry does what a heartbeat does. A follower waits three times as long before it stands for election.
+            // An entry does what a heartbeat does. A follower waits at least three times as long before it stands for election.
             Observed::Leading(silence) if silence < least => Due::Nothing(least.saturating_sub(silence)),
             Observed::Leading(_) => Due::Heartbeat,
             Observed::Following(silence) if silence < most => Due::Nothing(most.saturating_sub(silence)),
@@ -107,5 +112,7 @@ mod tests {
         ] {
             assert_eq!(pace.due(observed), due, "{observed:?}");
         }
+        let patient = Pace { election: (ms(2_000), ms(4_000)), ..pace };
+        assert_eq!(patient.due(Observed::Leading(ms(250))), Due::Heartbeat);
     }
 }

@@ -102,9 +102,11 @@ impl Elector {
         Self { config, api, leases, observed: None, rest: None }
     }
 
-    /// Returns the same candidate, which rests when it leads and has nothing to do.
+    /// Returns the same candidate, which rests when it leads and has nothing to do. A Lease that would be no longer
+    /// than the usual one is no rest.
     #[must_use]
     pub fn resting(self, rest: Option<Rest>) -> Self {
+        let rest = rest.filter(|rest| recorded(rest.duration) > recorded(self.config.duration));
         Self { rest, ..self }
     }
 

@@ -31,13 +31,9 @@ impl Default for Turns {
 }
 
 impl Ticket {
-    /// Returns a turn if one is free, and else joins the queue. A node that is cut off keeps no turn from the others.
-    pub fn ask(&mut self, turns: &Turns, line: &Line) -> Option<Turn> {
-        let (turns, line) = (turns.0.clone(), line.clone());
-        let wait = || async move {
-            line.open().await;
-            turns.acquire_owned().await.ok()
-        };
+    /// Returns a turn if one is free, and else joins the queue.
+    pub fn ask(&mut self, turns: &Turns) -> Option<Turn> {
+        let wait = || turns.0.clone().acquire_owned().map(Result::ok);
         let turn = self.0.get_or_insert_with(|| Box::pin(wait())).now_or_never()?;
         self.0 = None;
         turn
@@ -52,24 +48,33 @@ impl Ticket {
     }
 }
 
+/// Does the work of a turn. A node that is cut off gives its turn back: it keeps none from the others.
+pub async fn during<T>(turn: Turn, line: &Line, work: impl Future<Output = T>) -> T {
+    let mut work = Box::pin(work);
+    tokio::select! {
+        biased;
+        done = &mut work => return done,
+        () = line.closed() => drop(turn),
+    }
+    work.await
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn pods_take_turns_in_order_and_a_cut_node_takes_none() {
-        let (turns, open, cut) = (Turns(Arc::new(Semaphore::new(1))), Line::new(), Line::new());
-        cut.cut();
-        let [mut away, mut first, mut second, mut third] = [(); 4].map(|()| Ticket::default());
-        assert!(away.ask(&turns, &cut).is_none());
-        let turn = first.ask(&turns, &open).unwrap();
-        assert!(second.ask(&turns, &open).is_none() && third.ask(&turns, &open).is_none());
-        drop(turn);
-        assert!(third.ask(&turns, &open).is_none(), "the second one came first");
-        drop(second.called().await.unwrap());
-        drop(third.called().await.unwrap());
-        assert!(first.called().now_or_never().is_none() && away.called().now_or_never().is_none());
-        cut.mend();
-        assert!(away.called().await.is_some());
+    async fn pods_take_turns_in_order_and_a_cut_node_keeps_none() {
+        let (turns, line) = (Turns(Arc::new(Semaphore::new(1))), Line::new());
+        let [mut first, mut second, mut third] = [(); 3].map(|()| Ticket::default());
+        let mut report = Box::pin(during(first.ask(&turns).unwrap(), &line, std::future::pending::<()>()));
+        assert!(report.as_mut().now_or_never().is_none());
+        assert!(second.ask(&turns).is_none() && third.ask(&turns).is_none());
+        line.cut();
+        assert!(report.as_mut().now_or_never().is_none());
+        assert!(third.ask(&turns).is_none(), "the second one came first");
+        drop(second.called().now_or_never().unwrap().unwrap());
+        assert!(third.called().now_or_never().unwrap().is_some());
+        assert!(first.called().now_or_never().is_none(), "it has not asked again");
     }
 }

@@ -22,7 +22,7 @@ use super::admission::Refusal;
 use super::probes;
 use super::runtime_client::Runtime;
 use super::tasks::{ContainerTask, moment, refresh};
-use super::turns::{Ticket, Turn, Turns};
+use super::turns::{Ticket, Turn, Turns, during};
 use super::volumes::Volumes;
 use crate::lifecycle::{
     Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, StartProblem,
@@ -311,10 +311,8 @@ impl Worker {
         let wait = decision.wake_at.map(|at| Duration::try_from(at.duration_since(now)).unwrap_or_default());
         let wake = wait.map(|wait| later(tokio::time::Instant::now(), wait));
         if decision.status != self.pod.status {
-            let Some(_turn) = turn.or_else(|| self.ticket.ask(&self.tools.turns, &self.tools.line)) else {
-                return wake;
-            };
-            if !self.report(decision.status).await {
+            let Some(turn) = turn.or_else(|| self.ticket.ask(&self.tools.turns)) else { return wake };
+            if !during(turn, &self.tools.line.clone(), self.report(decision.status)).await {
                 return Some(later(tokio::time::Instant::now(), RETRY));
             }
         }

@@ -10,6 +10,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::ops::Range;
 use std::sync::Arc;
+use std::time::SystemTime;
 
 use anyhow::bail;
 use squall_api::Kind;
@@ -18,7 +19,7 @@ use squall_api::timing::later;
 use squall_client::events::Recorder;
 use squall_client::{Cache, Change, Selection};
 use squall_process::flags::KubeletFlags;
-use squall_process::{Gateway, Timing, Work, ask_for_files, tls};
+use squall_process::{Gateway, Timing, Work, ask_for_files, tls, until_beat};
 use squall_proto::squall::cri::v1::runtime_client::RuntimeClient;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
@@ -40,7 +41,7 @@ const FILES: u64 = 120;
 const FILES_OF_NODE: u64 = 2;
 /// Number of open files that the process needs beside its nodes.
 const OTHER_FILES: u64 = 1_024;
-/// Heartbeats are spread over this many moments. Those at the same moment share a request.
+/// Heartbeats are spread over this many moments, and as many nodes in a row have the same one: they share a request.
 const BEATS: usize = 16;
 
 /// Runs these nodes until `stopping` becomes true. Their pods end with them.
@@ -91,13 +92,13 @@ async fn work(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTo
         ca: flags.tls.ca.clone(),
         turns: Turns::default(),
     });
-    let start = later(Instant::now(), timing.node_renew);
+    let start = later(Instant::now(), until_beat(timing.node_renew, SystemTime::now()));
     let phase = timing.node_renew.checked_div(u32::try_from(BEATS)?).unwrap_or_default();
     let hosts: BTreeMap<String, Arc<Host>> = nodes
         .clone()
         .zip(ranges.iter().zip(lines.iter()))
         .map(|(index, (range, line))| {
-            let beat = later(start, phase.saturating_mul(u32::try_from(index % BEATS).unwrap_or(0)));
+            let beat = later(start, phase.saturating_mul(u32::try_from(index / BEATS % BEATS).unwrap_or(0)));
             let name = format!("node-{index}");
             (name.clone(), Arc::new(Host::new(name, *range, line.clone(), beat, shared.clone())))
         })
