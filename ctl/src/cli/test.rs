@@ -55,6 +55,9 @@ pub struct TestArgs {
     /// Write the result as Markdown
     #[arg(long, value_name = "FILE")]
     pub markdown: Option<PathBuf>,
+    /// Write all objects into one new file, with the changes that have helped
+    #[arg(long, value_name = "FILE")]
+    pub mended: Option<PathBuf>,
 }
 
 /// What makes the exit code 1.

@@ -1,6 +1,7 @@
 //! Tests manifests as a user does, who has mistakes in them.
 
 use serde_json::Value;
+use squall_api::manifest;
 use squall_tests::Ctl;
 
 use crate::ALONE;
@@ -61,10 +62,13 @@ async fn a_service_that_selects_no_pod_fails_though_no_request_is_lost() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().unwrap();
     let service = "{apiVersion: v1, kind: Service, metadata: {name: web-svc}, spec: {selector: {app: wep}, ports: [{port: 8080}]}}";
-    std::fs::write(folder.path().join("web.yaml"), format!("{}---\n{service}", SHOP.split("---").next().unwrap()))
-        .unwrap();
+    let foreign = service.replace("web-svc", "mail").replace("8080", "25");
+    let text = format!("{}---\n{service}\n---\n{foreign}", SHOP.split("---").next().unwrap());
+    std::fs::write(folder.path().join("web.yaml"), text).unwrap();
     let output = Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("selector: {app: web}"), "{output:?}");
+    let untested: Vec<&str> = output.stdout.lines().filter(|line| line.starts_with("NOT TESTED")).collect();
+    assert_eq!(untested, ["NOT TESTED  Service mail (web.yaml:22: it selects no pod of these files)"]);
 }
 
 #[tokio::test]
@@ -73,7 +77,9 @@ async fn mistakes_in_manifests_are_found_by_what_users_see_and_mended_with_proof
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("shop.yaml"), SHOP).unwrap();
     let ctl = Ctl::in_folder(folder.path()).unwrap();
-    let output = ctl.run("test shop.yaml --only rollout -o json --sarif out.sarif --report out.html").await.unwrap();
+    assert_eq!(ctl.run("test . --mended shop.yaml").await.unwrap().code, 2, "a manifest is never replaced");
+    let files = "--sarif out.sarif --report out.html --mended out.yaml";
+    let output = ctl.run(&format!("test shop.yaml --only rollout -o json {files}")).await.unwrap();
     assert_eq!(output.code, 1, "{}{}", output.stdout, output.stderr);
     let told: Value = serde_json::from_str(&output.stdout).unwrap();
     let mends = told["mends"].as_array().unwrap();
@@ -102,4 +108,16 @@ async fn mistakes_in_manifests_are_found_by_what_users_see_and_mended_with_proof
     let lines = lines.map(|result| result["locations"][0]["physicalLocation"]["region"]["startLine"].as_u64().unwrap());
     assert!(lines.take(3).eq([7, 43, 48]), "{sarif:#}");
     assert!(std::fs::read_to_string(folder.path().join("out.html")).unwrap().contains("shop.yaml:7"));
+    let mended = std::fs::read_to_string(folder.path().join("out.yaml")).unwrap();
+    let by_hand = SHOP.replace("Recreate", "RollingUpdate").replace("9001", "9000");
+    assert_eq!(manifest::documents(&mended), manifest::documents(&by_hand));
+}
+
+#[tokio::test]
+async fn a_file_that_cannot_be_read_fails_the_test_of_the_others() {
+    let folder = tempfile::tempdir().unwrap();
+    std::fs::write(folder.path().join("good.yaml"), "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}").unwrap();
+    std::fs::write(folder.path().join("torn.yaml"), "kind: Service\nmetadata: {name: web\n").unwrap();
+    let output = Ctl::in_folder(folder.path()).unwrap().run("test good.yaml torn.yaml").await.unwrap();
+    assert!(output.code == 1 && output.stdout.contains("REFUSED  torn.yaml: "), "{output:?}");
 }

@@ -181,6 +181,15 @@ impl App {
         (self.kind == Rolled::Deployment && !self.is_alone(stack)).then(|| seconds.unwrap_or(u64::MAX))
     }
 
+    /// Whether one of its containers declares a port that a service leads to.
+    #[must_use]
+    pub fn listens_for(&self, stack: &Stack, service: &Part) -> bool {
+        let containers = self.field(stack, "/spec/template/spec/containers").and_then(Value::as_array);
+        let ports = service.json.pointer("/spec/ports").and_then(Value::as_array).into_iter().flatten();
+        let mut targets = ports.filter_map(|port| port.get("targetPort").or_else(|| port.get("port")));
+        containers.is_some_and(|containers| targets.any(|target| serving(containers, target).is_some()))
+    }
+
     /// Returns its image without the tag.
     #[must_use]
     pub fn repository(&self) -> &str {
@@ -208,20 +217,9 @@ fn labels(workload: &Part) -> BTreeMap<String, String> {
     labels.into_iter().flatten().filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect()
 }
 
-/// Whether a selector, which is not empty, has only labels of an object.
-fn selects(selector: Option<&Value>, labels: Option<&Value>) -> bool {
-    let selector = selector.and_then(Value::as_object).filter(|selector| !selector.is_empty());
-    selector.is_some_and(|selector| {
-        selector.iter().all(|(key, value)| labels.and_then(|labels| labels.get(key)) == Some(value))
-    })
-}
-
 /// Returns the services that lead to a workload, with their numbers.
 pub fn services<'a>(stack: &'a Stack, workload: &'a Part) -> impl Iterator<Item = (usize, &'a Part)> {
-    let labels = workload.json.pointer("/spec/template/metadata/labels");
-    stack.of_kind("Service").filter(move |(_, part)| {
-        part.namespace() == workload.namespace() && selects(part.json.pointer("/spec/selector"), labels)
-    })
+    stack.of_kind("Service").filter(move |(_, service)| service.selects(workload))
 }
 
 /// Returns where users reach a workload, and the port of its pods. A service with an Ingress comes first, one without an address

@@ -11,7 +11,7 @@ use super::stack::Part;
 /// The annotation with the services that an app's health check asks.
 pub const PROBES_NEED: &str = "squall.dev/probes-need";
 /// The lab is so many times as fast as a real cluster.
-const FAST: u32 = 10;
+pub const FAST: u32 = 10;
 /// The annotations, each with the field of an image that it sets (`docs/images.md`).
 const ANNOTATIONS: [(&str, &str); 4] = [
     ("squall.dev/starts-in", "startTime"),

@@ -5,7 +5,7 @@ use serde_json::Value;
 
 use super::answer::Answer;
 use super::rules::{Patch, Symptom};
-use super::stack::{Part, Stack};
+use super::stack::{Part, Stack, text};
 
 /// Something that was wrong, and the change that was tried.
 #[derive(Debug, Clone, Serialize)]
@@ -53,6 +53,18 @@ pub fn patched(stack: &Stack, patches: &[Patch]) -> Stack {
         None => Part { json, file: String::new(), place: squall_api::place::Place::default() },
     });
     Stack { parts: parts.collect(), ..stack.clone() }
+}
+
+/// Returns the manifests with the changes that have helped, as YAML: every object that was read, also those that the test
+/// left out, and none that it made up.
+#[must_use]
+pub fn mended(read: &[Part], stack: &Stack, findings: &[Finding]) -> String {
+    let proven = findings.iter().filter(|finding| finding.is_proven()).map(|finding| finding.patch.clone());
+    let patched = patched(stack, &proven.collect::<Vec<_>>());
+    // The stack has the objects that it took in the order in which they were read.
+    let mut taken = stack.parts.iter().zip(&patched.parts).peekable();
+    let objects = read.iter().map(|part| taken.next_if(|(old, _)| old.json == part.json).map_or(part, |(_, new)| new));
+    text(objects.chain(patched.parts.iter().skip(stack.parts.len())))
 }
 
 /// Compares the answers before and after the patches.

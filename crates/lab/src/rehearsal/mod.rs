@@ -29,7 +29,7 @@ pub const ASSUMED: [&str; 4] = [
 
 pub use answer::{Answer, Cause};
 pub use app::{App, Front};
-pub use findings::{Finding, Proof};
+pub use findings::{Finding, Proof, mended};
 pub use question::{Question, questions};
 pub use rules::{Change, Patch, Symptom};
 pub use run::{News, Options, Outcome, rehearse};

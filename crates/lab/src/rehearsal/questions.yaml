@@ -64,7 +64,7 @@
   app:
   - ctl: set image ${kind} ${name} ${container}=${repository}:slow-start
   - await: {pods: {image: "${repository}:slow-start", ready: ">=1"}}
-    within: 12s
+    within: ${slowly}
     optional: true
   - rest: 3s
   - ctl: rollout undo ${kind} ${name}

@@ -4,11 +4,11 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
-use squall_api::manifest;
 
 use super::app::App;
+use super::behaviour::FAST;
 use super::question::{Question, autoscaler};
-use super::stack::{Part, Stack};
+use super::stack::{Part, Stack, text};
 use crate::scenario::Rolled;
 
 /// The file of the objects that are in no namespace.
@@ -26,6 +26,9 @@ const PAUSE_MILLIS: usize = 10;
 const FURTHER_MILLIS: usize = 3;
 /// So many pods are added by a user who scales an app.
 const ADDED: i64 = 2;
+/// A pod that starts slowly may take so many seconds after its first probe until it is ready, and so many in all.
+const SLOWLY: u64 = 120;
+const LONGEST: u64 = 450;
 
 /// A scenario, and the files that its commands use.
 #[derive(Debug, Clone)]
@@ -62,13 +65,13 @@ pub fn script(stack: &Stack, apps: &[App], questions: &[&Question]) -> Script {
         stack.parts.iter().filter(|part| !part.is_namespaced()).partition(|part| part.is_webhooks());
     for (name, parts) in [(WEBHOOKS, webhooks), (CLUSTER, in_cluster)] {
         if !parts.is_empty() {
-            files.insert(name.to_owned(), text(&parts));
+            files.insert(name.to_owned(), text(parts));
         }
     }
     let mut arms = Vec::new();
     for namespace in stack.namespaces() {
         let here = stack.parts.iter().filter(|part| part.is_namespaced() && part.namespace() == namespace);
-        files.insert(file_of(namespace), text(&here.collect::<Vec<_>>()));
+        files.insert(file_of(namespace), text(here));
         let is_first = arms.is_empty();
         let has_file = is_first && files.contains_key(CLUSTER);
         arms.push(cluster_arm(stack, apps, questions, namespace, (has_file, is_first)));
@@ -88,11 +91,6 @@ pub fn script(stack: &Stack, apps: &[App], questions: &[&Question]) -> Script {
         "arms": arms,
     });
     Script { scenario, files }
-}
-
-fn text(parts: &[&Part]) -> String {
-    let texts: Vec<String> = parts.iter().map(|part| manifest::to_yaml(&part.json)).collect();
-    texts.join("---\n")
 }
 
 fn file_of(namespace: &str) -> String {
@@ -226,6 +224,8 @@ fn words(stack: &Stack, app: &App, question: &Question) -> Words {
     let most =
         autoscaler(stack, app).and_then(|number| stack.parts.get(number)?.json.pointer("/spec/maxReplicas")?.as_i64());
     let tag = next_of(question);
+    let delay = |probe| app.container_field(stack, &format!("/{probe}/initialDelaySeconds"))?.as_u64();
+    let unasked = ["startupProbe", "readinessProbe"].into_iter().filter_map(delay).max().unwrap_or(0);
     [
         ("kind", app.kind.kind().info().singular.to_owned()),
         ("rolled", rolled(app.kind).to_owned()),
@@ -236,6 +236,7 @@ fn words(stack: &Stack, app: &App, question: &Question) -> Words {
         ("replicas", app.replicas.to_string()),
         ("more", app.replicas.saturating_add(ADDED).to_string()),
         ("most", most.unwrap_or(app.replicas).to_string()),
+        ("slowly", format!("{}s", SLOWLY.saturating_add(unasked).min(LONGEST) / u64::from(FAST))),
         ("file", file_of(&app.namespace)),
     ]
     .into()
@@ -260,10 +261,25 @@ fn filled(step: &Value, words: &Words) -> Value {
 mod tests {
     use std::path::Path;
 
+    use squall_api::manifest;
+
     use super::super::question::questions;
     use super::super::stack::fixtures::{SHOP, stack};
     use super::*;
     use crate::scenario::Scenario;
+
+    #[test]
+    fn a_slow_start_is_awaited_from_the_first_probe_on() {
+        let questions = questions().unwrap();
+        let slow = questions.iter().find(|question| question.name == "slow-start").unwrap();
+        for (seconds, within) in [(0, "12s"), (180, "30s"), (i32::MAX, "45s")] {
+            let mut stack = stack(SHOP);
+            let web = App::all(&stack).remove(0);
+            let container = stack.parts[web.part].json.pointer_mut(&web.container_pointer()).unwrap();
+            container["readinessProbe"] = json!({"initialDelaySeconds": seconds});
+            assert_eq!(filled(&slow.app[1], &words(&stack, &web, slow))["within"], within);
+        }
+    }
 
     #[test]
     fn each_question_makes_a_scenario_that_can_be_read() {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 use squall_api::field::Errors;
 use squall_api::place::Place;
 use squall_api::{Kind, Object, decode, manifest, meta};
@@ -72,6 +72,24 @@ impl Part {
         WEBHOOKS.contains(&self.text("/kind"))
     }
 
+    /// Returns the labels by which a service selects its pods; `None` if somebody else keeps its endpoints.
+    fn selector(&self) -> Option<&Map<String, Value>> {
+        let selector = self.json.pointer("/spec/selector")?.as_object()?;
+        (!selector.is_empty() && self.text("/spec/type") != "ExternalName").then_some(selector)
+    }
+
+    /// Whether this service selects a pod, or the pods of a workload.
+    #[must_use]
+    pub fn selects(&self, other: &Self) -> bool {
+        let labels = other.json.pointer(match other.text("/kind") {
+            "Pod" => "/metadata/labels",
+            "CronJob" => "/spec/jobTemplate/spec/template/metadata/labels",
+            _ => "/spec/template/metadata/labels",
+        });
+        let has = |(key, value): (&String, &Value)| labels.and_then(|labels| labels.get(key)) == Some(value);
+        self.namespace() == other.namespace() && self.selector().is_some_and(|selector| selector.iter().all(has))
+    }
+
     /// Names the object: `Deployment web`.
     #[must_use]
     pub fn title(&self) -> String {
@@ -95,6 +113,8 @@ pub struct Stack {
     pub parts: Vec<Part>,
     /// The objects that it does not take.
     pub refused: Vec<Refused>,
+    /// The objects that are not deployed: the refused ones, and those of unknown kinds. They may have pods elsewhere.
+    pub left_out: Vec<Part>,
     /// The objects that have no effect here, each with the reason.
     pub untested: Vec<String>,
     /// What the objects take for granted.
@@ -113,7 +133,10 @@ impl Stack {
             let group = part.text("/apiVersion").split('/').next().unwrap_or_default().to_owned();
             match part.kind() {
                 Some(kind) => match problem(&part, kind) {
-                    Some(refused) => stack.refused.push(refused),
+                    Some(refused) => {
+                        stack.refused.push(refused);
+                        stack.left_out.push(part);
+                    }
                     None => {
                         stack.untested.extend(without_effect(&part, kind));
                         stack.parts.push(part);
@@ -129,6 +152,7 @@ impl Stack {
                 None => {
                     let api = part.text("/apiVersion");
                     stack.untested.push(format!("{} (these files do not define its kind in {api})", part.title()));
+                    stack.left_out.push(part);
                 }
             }
         }
@@ -146,6 +170,12 @@ impl Stack {
     pub fn of_kind<'a>(&'a self, kind: &'a str) -> impl Iterator<Item = (usize, &'a Part)> {
         self.parts.iter().enumerate().filter(move |(_, part)| part.text("/kind") == kind)
     }
+
+    /// Returns the services whose selector matches no pod of these objects, with their numbers.
+    pub fn services_without_pods(&self) -> impl Iterator<Item = (usize, &Part)> {
+        let selecting = self.of_kind("Service").filter(|(_, service)| service.selector().is_some());
+        selecting.filter(|(_, service)| !self.parts.iter().chain(&self.left_out).any(|part| service.selects(part)))
+    }
 }
 
 impl Part {
@@ -154,6 +184,12 @@ impl Part {
     pub fn is_namespaced(&self) -> bool {
         self.kind().is_none_or(|kind| kind.info().is_namespaced())
     }
+}
+
+/// Returns objects as one file of YAML.
+pub fn text<'a>(parts: impl IntoIterator<Item = &'a Part>) -> String {
+    let texts: Vec<String> = parts.into_iter().map(|part| manifest::to_yaml(&part.json)).collect();
+    texts.join("---\n")
 }
 
 /// The group and the kind that a definition defines.

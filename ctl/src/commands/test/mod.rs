@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 use squall_api::manifest;
 use squall_cluster::own_name;
 use squall_lab::rehearsal::report::{self, Told, Verdict};
-use squall_lab::rehearsal::{App, News, Options, Question, Stack, questions, rehearse, script};
+use squall_lab::rehearsal::{App, News, Options, Part, Question, Stack, mended, questions, rehearse, script};
 
 use crate::cli::{FailOn, TestArgs, TestOutput};
 use crate::failure::{Failure, MISUSED};
@@ -24,6 +24,8 @@ const FOR_EACH: usize = 2;
 const MOST: usize = 8;
 /// The word that asks for what is assumed.
 const ASSUMPTIONS: &str = "assumptions";
+/// The first line of the mended objects.
+const MENDED: &str = "# Written by \"squall test --mended\", which replaces this file.\n";
 
 /// Runs the command.
 pub async fn run(args: TestArgs) -> Result<(), Failure> {
@@ -32,14 +34,30 @@ pub async fn run(args: TestArgs) -> Result<(), Failure> {
     if is_explained && args.paths.is_empty() && args.filename.is_empty() {
         return explain(args.explain.as_deref().unwrap_or_default(), &asked, None);
     }
-    let stack = Stack::of(source::read(&args).await.map_err(|failure| failure.with_code(MISUSED))?);
+    let (read, unread) = source::read(&args).await.map_err(|failure| failure.with_code(MISUSED))?;
+    args.mended.as_deref().map(spare).transpose()?;
+    let mut stack = Stack::of(read.clone());
+    stack.refused.extend(unread);
+    if is_explained || args.keep.is_some() {
+        stack.refused.iter().for_each(|refused| line_error(&format!("left out: {}: {}", refused.at, refused.problem)));
+    }
     if let Some(word) = &args.explain {
         return explain(word, &asked, Some(&stack));
     }
     if let Some(folder) = &args.keep {
         return keep(&stack, &asked, folder);
     }
-    play(&args, &stack, asked).await
+    play(&args, &read, &stack, asked).await
+}
+
+/// Refuses to write the mended objects over a file of the user's, such as one that is tested.
+fn spare(path: &Path) -> Result<(), Failure> {
+    let is_own = || std::fs::read(path).is_ok_and(|old| old.is_empty() || old.starts_with(MENDED.as_bytes()));
+    if path.is_file() && !is_own() {
+        let problem = format!("--mended would replace {}, which it has not written; name a new file", path.display());
+        return Err(Failure::error(problem).with_code(MISUSED));
+    }
+    Ok(())
 }
 
 /// Returns the questions that the flags ask for.
@@ -96,7 +114,7 @@ fn keep(stack: &Stack, asked: &[Question], folder: &Path) -> Result<(), Failure>
     Ok(())
 }
 
-async fn play(args: &TestArgs, stack: &Stack, questions: Vec<Question>) -> Result<(), Failure> {
+async fn play(args: &TestArgs, read: &[Part], stack: &Stack, questions: Vec<Question>) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let folder = tempfile::Builder::new().prefix("squall-test-").tempdir().map_err(Failure::error)?;
     let cores = std::thread::available_parallelism().map_or(1, usize::from).saturating_mul(FOR_EACH).min(MOST);
@@ -111,6 +129,7 @@ async fn play(args: &TestArgs, stack: &Stack, questions: Vec<Question>) -> Resul
     write(args.junit.as_ref(), || Ok(report::junit(&told)))?;
     write(args.sarif.as_ref(), || as_json(&report::sarif(&told)))?;
     write(args.markdown.as_ref(), || Ok(report::markdown(&told)))?;
+    write(args.mended.as_ref(), || Ok(format!("{MENDED}{}", mended(read, stack, &outcome.findings))))?;
     text(&match args.output {
         None => report::text(&told),
         Some(TestOutput::Json) => as_json(&told)?,

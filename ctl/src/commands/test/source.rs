@@ -6,14 +6,13 @@ use std::process::Stdio;
 use serde_json::Value;
 use squall_api::manifest;
 use squall_api::place::Place;
-use squall_lab::rehearsal::Part;
+use squall_lab::rehearsal::{Part, Refused};
 use tokio::process::Command;
 
 use super::origin;
 use crate::cli::TestArgs;
 use crate::failure::Failure;
 use crate::manifests::{self, Depth};
-use crate::output::line_error;
 
 /// The files by which a kustomize folder is known.
 pub const KUSTOMIZE: [&str; 3] = ["kustomization.yaml", "kustomization.yml", "Kustomization"];
@@ -22,8 +21,8 @@ const CHART: &str = "Chart.yaml";
 /// The release of a chart that is tested.
 const RELEASE: &str = "test";
 
-/// Reads all objects. A file that cannot be read is told, and the rest goes on.
-pub async fn read(args: &TestArgs) -> Result<Vec<Part>, Failure> {
+/// Reads all objects, and returns them with the files that cannot be read: these fail the test, and the rest goes on.
+pub async fn read(args: &TestArgs) -> Result<(Vec<Part>, Vec<Refused>), Failure> {
     let paths: Vec<&PathBuf> = args.paths.iter().chain(&args.filename).collect();
     if paths.is_empty() {
         return Err(Failure::usage(
@@ -36,17 +35,21 @@ pub async fn read(args: &TestArgs) -> Result<Vec<Part>, Failure> {
         match texts(path, args).await {
             Ok(texts) => texts.iter().for_each(|(file, text)| match manifest::placed(text) {
                 Ok(placed) => parts.extend(parts_of(path, file, text, placed)),
-                Err(problem) => failures.push(Failure::error(format!("{file}: {problem}"))),
+                Err(problem) => failures.push((file.clone(), Failure::error(format!("{file}: {problem}")))),
             }),
-            Err(failure) => failures.push(failure),
+            Err(failure) => failures.push((path.display().to_string(), failure)),
         }
     }
     if parts.is_empty() {
-        Failure::all(failures)?;
+        Failure::all(failures.into_iter().map(|(_, failure)| failure).collect())?;
         return Err(Failure::error("there are no objects to test"));
     }
-    failures.iter().for_each(|failure| line_error(&failure.text()));
-    Ok(parts)
+    let unread = failures.into_iter().map(|(at, failure)| {
+        let text = failure.text();
+        let problem = text.trim_start_matches("error: ").trim_start_matches(&format!("{at}: ")).to_owned();
+        Refused { at, problem }
+    });
+    Ok((parts, unread.collect()))
 }
 
 /// The objects of a text, each with the file that people can change.

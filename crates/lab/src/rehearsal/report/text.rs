@@ -51,7 +51,15 @@ pub fn text(told: &Told) -> String {
 /// An app with all of its cases.
 fn long(app: &ToldApp) -> Vec<String> {
     let mut lines = vec![format!("{}: {}", app.title, app.about)];
-    lines.extend(app.rows.iter().map(row));
+    let mut above = "";
+    for case in &app.rows {
+        let is_repeated = !case.why.is_empty() && std::mem::replace(&mut above, &case.why) == case.why;
+        lines.push(if is_repeated {
+            row(&Row { why: "same cause as above".to_owned(), ..case.clone() })
+        } else {
+            row(case)
+        });
+    }
     lines.extend(app.unsettled.iter().map(|why| format!("  never works   {}", why.replace('\n', "\n    "))));
     lines
 }
@@ -132,6 +140,25 @@ mod tests {
             is_proven: true,
             sums: (8, 0),
         }
+    }
+
+    #[test]
+    fn a_cause_is_named_again_after_another_one() {
+        let case = |why: &str| Row {
+            question: String::new(),
+            title: String::new(),
+            requests: 9,
+            lost: 1,
+            why: why.to_owned(),
+            is_bad: true,
+            evidence: Default::default(),
+            causes: Vec::new(),
+        };
+        let rows = ["early", "", "early", "dead", "early"].map(case).into();
+        let app = ToldApp { title: String::new(), about: String::new(), at: String::new(), rows, unsettled: None };
+        let lines = long(&app);
+        let ends: Vec<&str> = lines.iter().skip(1).filter_map(|line| line.split_whitespace().last()).collect();
+        assert_eq!(ends, ["early", "lost", "above", "dead", "early"]);
     }
 
     #[test]

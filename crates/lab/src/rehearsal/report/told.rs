@@ -153,11 +153,25 @@ pub fn tell(stack: &Stack, outcome: &Outcome) -> Told {
         mends,
         keeps: keeps(stack, outcome),
         refused,
-        untested: stack.untested.clone(),
+        untested: stack.untested.iter().cloned().chain(idle_services(stack, outcome)).collect(),
         assumed: stack.assumed.clone(),
         doubts: outcome.doubts.clone(),
         seconds: outcome.took.as_secs_f64(),
     }
+}
+
+/// Names the services that no request could be sent to, unless a change gives them their pods.
+fn idle_services<'a>(stack: &'a Stack, outcome: &'a Outcome) -> impl Iterator<Item = String> {
+    let is_changed = |service: usize| {
+        outcome
+            .findings
+            .iter()
+            .any(|finding| matches!(finding.patch.change, Change::Set { part, .. } if part == service))
+    };
+    let idle = stack.services_without_pods().filter(move |(number, _)| !is_changed(*number));
+    idle.map(|(_, service)| {
+        format!("{} ({}: it selects no pod of these files)", service.title(), service.at("/spec/selector"))
+    })
 }
 
 fn judge(apps: &[ToldApp], mends: &[Mend], refused: usize, outcome: &Outcome) -> (Verdict, String) {
@@ -194,7 +208,7 @@ fn judge(apps: &[ToldApp], mends: &[Mend], refused: usize, outcome: &Outcome) ->
         parts.push(counted(silent, "workload never works", "workloads never work"));
     }
     if refused > 0 {
-        parts.push(counted(refused, "object is not taken", "objects are not taken"));
+        parts.push(counted(refused, "object or file is not taken", "objects or files are not taken"));
     }
     (Verdict::Fail, parts.join("; "))
 }
@@ -210,19 +224,15 @@ fn of_app(stack: &Stack, app: &App, outcome: &Outcome) -> ToldApp {
         Some(front) => format!("{pods} behind service {}", front.service),
         None => format!("{pods} without a service"),
     };
-    let mut seen: Vec<Breaker> = Vec::new();
     let own = outcome.answers.iter().filter(|answer| answer.app == app.title);
     let rows = own.map(|answer| {
         let title = outcome.questions.iter().find(|question| question.name == answer.question);
-        let main = answer.causes.first().map(|cause| cause.breaker);
-        let is_known = main.is_some_and(|main| seen.contains(&main) && answer.stuck.is_empty());
-        seen.extend(main);
         Row {
             question: answer.question.clone(),
             title: title.map_or_else(String::new, |question| question.title.clone()),
             requests: answer.requests,
             lost: answer.lost,
-            why: if is_known { "same cause as above".to_owned() } else { why(answer) },
+            why: why(answer),
             is_bad: answer.is_bad(app.is_alone(stack)),
             evidence: answer.evidence.clone(),
             causes: answer.causes.clone(),

@@ -479,17 +479,46 @@ webhooks:
         ("selector", "selector: {app: web}, ports", "selector: {app: wep}, ports", "", Symptom::Unreachable),
     ];
 
+    fn found(text: &str, answers: &[Answer]) -> Vec<&'static str> {
+        let stack = stack(text);
+        assert!(stack.refused.is_empty(), "{:?}", stack.refused);
+        propose(&stack, &App::all(&stack), answers).iter().map(|patch| patch.rule).collect()
+    }
+
+    #[test]
+    fn a_service_without_pods_is_given_to_an_app_only_if_it_is_meant_for_it() {
+        let own = "metadata: {name: web}\nspec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}";
+        let second = GOOD.split("---").next().unwrap().replace("web", "admin");
+        let rollout =
+            "\n{apiVersion: argoproj.io/v1alpha1, kind: Rollout, spec: {template: {metadata: {labels: {app: x}}}}}";
+        for (name, port, others, expected) in [
+            ("web-svc", 9000, "", &["selector"][..]),
+            ("shop", 8080, "", &["selector"]),
+            ("shop", 9000, "", &[]),
+            ("shop", 8080, rollout, &[]),
+            ("shop", 8080, second.as_str(), &[]),
+        ] {
+            let service =
+                format!("metadata: {{name: {name}}}\nspec: {{selector: {{app: x}}, ports: [{{port: {port}}}]}}");
+            let text = format!("{}---{others}", GOOD.replacen(own, &service, 1));
+            assert_eq!(found(&text, &[]), expected, "{name}, {port}");
+        }
+    }
+
+    #[test]
+    fn an_autoscaler_for_one_pod_is_not_asked_to_keep_two() {
+        let gap = [seen("drain", Symptom::Lost(Breaker::Gap))];
+        let scaled =
+            GOOD.replacen("replicas: 3", "replicas: 1", 1).replace("Deployment, name: other", "Deployment, name: web");
+        assert_eq!(found(&scaled, &gap), ["replicas"]);
+        assert!(found(&scaled.replace("maxReplicas: 9", "maxReplicas: 1"), &gap).is_empty());
+    }
+
     /// Each breaks one thing in what is good.
     #[test]
     fn each_planted_fault_is_found_by_its_rule_and_by_no_other() {
         for (rule, from, to, question, symptom) in PLANTED.iter().copied() {
             assert!(GOOD.contains(from), "{from}");
-            let found = |text: &str, answers: &[Answer]| {
-                let stack = stack(text);
-                assert!(stack.refused.is_empty(), "{rule}: {:?}", stack.refused);
-                let patches = propose(&stack, &App::all(&stack), answers);
-                patches.iter().map(|patch| patch.rule).collect::<Vec<_>>()
-            };
             let answers = if question.is_empty() { Vec::new() } else { vec![seen(question, symptom)] };
             assert_eq!(found(&GOOD.replacen(from, to, 1), &answers), [rule], "{to}");
             // What follows the advice has no finding, whatever was seen.

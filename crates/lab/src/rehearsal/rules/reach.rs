@@ -6,21 +6,17 @@ use super::super::app::App;
 use super::super::stack::Part;
 use super::{Case, Change, Proposal, Symptom};
 
-/// A service whose selector matches no workload, though it is named after one. Any other may be for pods that are
-/// deployed elsewhere.
+/// A service that selects no workload, though it is meant for one that has no service: it is named after it, or leads to a
+/// port that no other such workload has. Any other may be for pods that are deployed elsewhere.
 pub fn selector(case: &Case<'_>) -> Option<Proposal> {
-    if case.app.front.is_some() {
-        return None;
-    }
-    let is_meant = |part: &Part| {
-        let Some(selector) = part.json.pointer("/spec/selector").and_then(Value::as_object) else { return false };
-        let selects =
-            |app: &App| selector.iter().all(|(key, value)| app.labels.get(key).map(String::as_str) == value.as_str());
-        part.namespace() == case.app.namespace
-            && stem(part.name()) == stem(&case.app.name)
-            && !case.apps.iter().filter(|app| app.namespace == part.namespace()).any(selects)
+    let is_meant = |service: &Part| {
+        let unserved = || case.apps.iter().filter(|app| app.front.is_none() && app.namespace == service.namespace());
+        let mut named = unserved().filter(|app| stem(service.name()) == stem(&app.name));
+        let listening: Vec<&App> = unserved().filter(|app| app.listens_for(case.stack, service)).collect();
+        let meant = named.next().or_else(|| listening.first().copied().filter(|_| listening.len() == 1));
+        meant.is_some_and(|app| app.part == case.app.part)
     };
-    let (part, service) = case.stack.of_kind("Service").find(|(_, part)| is_meant(part))?;
+    let (part, service) = case.stack.services_without_pods().find(|(_, service)| is_meant(service))?;
     let selector = service.json.pointer("/spec/selector")?.as_object()?;
     let wrong =
         selector.iter().find(|(key, value)| case.app.labels.get(key.as_str()).map(String::as_str) != value.as_str())?;
