@@ -67,7 +67,7 @@ const PLANTED: &str = include_str!("../../rehearsals/planted.yaml");
 /// Returns the exit code and the result of a test of these manifests.
 async fn told(folder: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Value)> {
     std::fs::write(folder.join("k8s.yaml"), text)?;
-    let output = Ctl::in_folder(folder)?.run(&format!("test k8s.yaml -o json {flags}")).await?;
+    let output = Ctl::in_folder(folder)?.run(format!("test k8s.yaml -o json {flags}").trim_end()).await?;
     Ok((output.code, serde_json::from_str(&output.stdout).with_context(|| format!("{output:?}"))?))
 }
 

@@ -21,6 +21,7 @@ const ALONE: &str = "its only pod is gone while it is replaced, and no field cur
                      it when few people use it";
 const ERRORS: &str = "no field cures a version that answers errors while its probes pass: send it a few users first, or have its probe ask for what \
                       users ask for";
+const CRASH: &str = "no field cures a version that crashes after it was ready: let the ingress retry";
 const NODES: &str = "no field cures nodes that die: let the ingress retry";
 const BROKEN_POD: &str = "a StatefulSet waits for its broken pod, also after an undo: delete that pod";
 
@@ -233,7 +234,7 @@ fn of_app(stack: &Stack, app: &App, outcome: &Outcome) -> ToldApp {
             requests: answer.requests,
             lost: answer.lost,
             why: why(answer),
-            is_bad: answer.is_bad(app.is_alone(stack)),
+            is_bad: answer.is_bad(app.is_alone(stack)) && !is_held_crash(answer, outcome),
             evidence: answer.evidence.clone(),
             causes: answer.causes.clone(),
         }
@@ -248,6 +249,13 @@ fn of_app(stack: &Stack, app: &App, outcome: &Outcome) -> ToldApp {
     let rows = if unreachable.is_some() { Vec::new() } else { rows };
     let at = stack.parts.get(app.part).map(|part| part.at("")).unwrap_or_default();
     ToldApp { title: app.title.clone(), about, at, rows, unsettled }
+}
+
+/// Whether a version that crashes has lost only what its first pods were sent, so that no rule has anything to change.
+fn is_held_crash(answer: &Answer, outcome: &Outcome) -> bool {
+    let has_patch = outcome.findings.iter().any(|finding| finding.patch.symptom_in(answer) > 0);
+    let only_crashes = answer.lost > 0 && answer.causes.iter().all(|cause| cause.breaker == Breaker::Crash);
+    answer.question == "crash" && only_crashes && answer.stuck.is_empty() && !has_patch
 }
 
 /// Says why requests failed, or what did not end.
@@ -376,6 +384,9 @@ fn keeps(stack: &Stack, outcome: &Outcome) -> Vec<Keep> {
         }
         if is_broken_by(Breaker::BadAnswer) {
             keep(ERRORS, String::new());
+        }
+        if answers().any(|answer| is_held_crash(answer, outcome)) {
+            keep(CRASH, String::new());
         }
         if is_broken_by(Breaker::Fault) {
             let retried = outcome.retried.iter().filter(|retried| retried.app == app.title);
