@@ -27,6 +27,15 @@ pub struct Downward<'a> {
     pub node: (Milli, Milli),
 }
 
+/// Returns the name of a pod's host with its domain, if it has one (Kubernetes: `GeneratePodHostNameAndDomain`).
+#[must_use]
+pub fn whole_host_name(pod: &Pod) -> Option<String> {
+    let (spec, meta) = (&pod.spec, &pod.metadata);
+    let host = if spec.hostname.is_empty() { &meta.name } else { &spec.hostname };
+    let has_domain = !spec.subdomain.is_empty() && !spec.host_network;
+    has_domain.then(|| format!("{host}.{}.{}.svc.cluster.local", spec.subdomain, meta.namespace))
+}
+
 /// Returns the variables of a container, in their order. Later ones may refer to earlier ones.
 #[must_use]
 pub fn variables(
@@ -38,8 +47,9 @@ pub fn variables(
     let mut known = contents.service_links.clone();
     // Without one of its own, the pod's name is that of its host. On the network of its node, it has the node's.
     let host = if pod.spec.host_network { &pod.spec.node_name } else { &pod.spec.hostname };
-    if !host.is_empty() {
-        set(&mut known, "HOSTNAME".to_owned(), host.clone());
+    let whole = whole_host_name(pod).filter(|_| pod.spec.set_hostname_as_fqdn == Some(true));
+    if let Some(host) = whole.or_else(|| Some(host.clone()).filter(|host| !host.is_empty())) {
+        set(&mut known, "HOSTNAME".to_owned(), host);
     }
     for source in &container.env_from {
         let map = source.config_map_ref.as_ref().map(|it| (&contents.config_maps, &it.local_object_reference.name));

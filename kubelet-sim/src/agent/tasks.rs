@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use jiff::Timestamp;
-use squall_api::core::v1::{Container, LifecycleHandler, Pod};
+use squall_api::core::v1::{Container, HostAlias, LifecycleHandler, Pod};
 use squall_api::happening::{EventType, Happening, ObjectId};
 use squall_process::faults::mutants::Mutant;
 use squall_proto::squall::cri::v1 as cri;
@@ -50,6 +50,7 @@ impl ContainerTask {
     pub fn start(self, pod: Arc<Pod>, attempt: i32) {
         let tcp = self.container.ports.iter().filter(|port| matches!(port.protocol.as_str(), "" | "TCP"));
         let ports = tcp.filter_map(|port| u32::try_from(port.container_port).ok());
+        let alias = |alias: &HostAlias| cri::HostAlias { address: alias.ip.clone(), names: alias.hostnames.clone() };
         let request = cri::StartContainerRequest {
             pod_uid: pod.metadata.uid.clone(),
             pod_namespace: pod.metadata.namespace.clone(),
@@ -67,6 +68,8 @@ impl ContainerTask {
             hooks: commands::of_hooks(&self.container),
             message_path: self.container.termination_message_path.clone(),
             message_from_log: self.container.termination_message_policy == "FallbackToLogsOnError",
+            whole_host_name: environment::whole_host_name(&pod).unwrap_or_default(),
+            host_aliases: pod.spec.host_aliases.iter().map(alias).collect(),
             second_nanos: i64::try_from(self.tools.timing.seconds(1).as_nanos()).unwrap_or(i64::MAX),
         };
         spawn(&self.inbox.clone(), async move {

@@ -203,7 +203,7 @@ impl Containers {
         let chosen = program::choose(&image, &request, &read);
         let warnings = warnings(&chosen, &image, &request, (ip, &read));
         let second = Duration::from_nanos(u64::try_from(request.second_nanos).unwrap_or(0));
-        let pod = PodIdentity { namespace: request.pod_namespace.clone(), name: request.pod_name.clone(), address: ip };
+        let pod = PodIdentity::of(&mut request, ip);
         let network = Network::new(self.inner.plan.services.clone(), self.inner.plan.dialer.clone(), pod);
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
         let any_port = image.port.is_none().then(|| declared.unwrap_or(Image::USUAL_PORT));

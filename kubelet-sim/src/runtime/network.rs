@@ -35,6 +35,35 @@ pub struct PodIdentity {
     pub name: String,
     /// Its address.
     pub address: IpAddr,
+    /// The whole name of its host; empty without a subdomain.
+    pub whole_name: String,
+    /// The lines that it adds to its hosts file.
+    pub aliases: Vec<cri::HostAlias>,
+}
+
+impl PodIdentity {
+    /// Takes what the start of a container says of its pod.
+    pub fn of(request: &mut cri::StartContainerRequest, address: IpAddr) -> Self {
+        Self {
+            namespace: request.pod_namespace.clone(),
+            name: request.pod_name.clone(),
+            address,
+            whole_name: std::mem::take(&mut request.whole_host_name),
+            aliases: std::mem::take(&mut request.host_aliases),
+        }
+    }
+
+    /// Returns the hosts file of a container whose host has this name (Kubernetes: `managedHostsFileContent`).
+    pub fn hosts_file(&self, host: &str) -> String {
+        let own = match self.whole_name.split_once('.') {
+            Some((short, _)) => format!("{}\t{short}", self.whole_name),
+            None => host.to_owned(),
+        };
+        let line = |alias: &cri::HostAlias| format!("{}\t{}\n", alias.address, alias.names.join("\t"));
+        let added: String = self.aliases.iter().map(line).collect();
+        let heading = if added.is_empty() { "" } else { "\n# Entries added by HostAliases.\n" };
+        format!("# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n{}\t{own}\n{heading}{added}", self.address)
+    }
 }
 
 /// The addresses of a name.
@@ -95,7 +124,13 @@ impl Network {
         if host == "localhost" || host == self.pod.name {
             return Lookup::Found(host, vec![self.pod.address]);
         }
-        match host.parse() {
+        // The hosts file comes first, so these names are known before the pod is ready.
+        let whole = &self.pod.whole_name;
+        if whole.split_once('.').is_some_and(|(short, _)| host == short || host == *whole) {
+            return Lookup::Found(whole.clone(), vec![self.pod.address]);
+        }
+        let alias = self.pod.aliases.iter().find(|alias| alias.names.contains(&host));
+        match alias.map_or(&host, |alias| &alias.address).parse() {
             Ok(address) => self.placed(address).map_or(Lookup::Outside, |address| Lookup::Found(host, vec![address])),
             Err(_) => find(&self.services.load().names, &self.pod.namespace, &host),
         }
@@ -238,7 +273,8 @@ impl Network {
         let table = cri::SetServicesRequest { names: vec![elsewhere], ..Default::default() };
         let dialer = Dialer { gateway: squall_process::Gateway::default(), lines: Arc::new(|_| None) };
         let address = Ipv4Addr::new(127, 99, 0, 2).into();
-        let pod = PodIdentity { namespace: "default".to_owned(), name: "p".to_owned(), address };
+        let (namespace, name) = ("default".to_owned(), "p".to_owned());
+        let pod = PodIdentity { namespace, name, address, whole_name: String::new(), aliases: Vec::new() };
         Self::new(Arc::new(ArcSwap::from_pointee(table)), dialer, pod)
     }
 }
@@ -246,6 +282,22 @@ impl Network {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_hosts_file_has_the_whole_name_and_the_aliases() {
+        let mut network = Network::alone();
+        let whole = "db-0.db.default.svc.cluster.local";
+        assert_eq!(network.look_up(whole), Lookup::Missing);
+        let alias = |address: &str, name: &str| cri::HostAlias { address: address.into(), names: vec![name.into()] };
+        network.pod.whole_name = whole.to_owned();
+        network.pod.aliases = vec![alias("127.0.0.1", "me"), alias("192.0.2.1", "far")];
+        let own = |name: &str| Lookup::Found(name.to_owned(), vec![network.pod.address]);
+        for (host, found) in [(whole, own(whole)), ("db-0", own(whole)), ("me", own("me")), ("far", Lookup::Outside)] {
+            assert_eq!(network.look_up(host), found, "{host}");
+        }
+        let end = format!("{whole}\tdb-0\n\n# Entries added by HostAliases.\n127.0.0.1\tme\n192.0.2.1\tfar\n");
+        assert!(network.pod.hosts_file("db-0").ends_with(&end));
+    }
 
     fn names() -> Vec<cri::HostName> {
         let name = |name: &str, addresses: &[&str]| cri::HostName {

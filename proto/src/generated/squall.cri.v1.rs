@@ -165,6 +165,20 @@ pub struct StartContainerRequest {
     /// Whether the end of its log is the message of one that fails without any.
     #[prost(bool, tag = "17")]
     pub message_from_log: bool,
+    /// The whole name of its host, if its pod has a subdomain.
+    #[prost(string, tag = "18")]
+    pub whole_host_name: ::prost::alloc::string::String,
+    /// The lines that its pod adds to the hosts file.
+    #[prost(message, repeated, tag = "19")]
+    pub host_aliases: ::prost::alloc::vec::Vec<HostAlias>,
+}
+/// A line of a hosts file.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct HostAlias {
+    #[prost(string, tag = "1")]
+    pub address: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "2")]
+    pub names: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
 }
 /// A command that a hook runs.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]

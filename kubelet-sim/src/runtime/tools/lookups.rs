@@ -23,7 +23,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
         return outcome;
     }
     let own_name = call.variables.get("HOSTNAME").unwrap_or_default().text;
-    let found = match own_name == **host {
+    let found = match own_name == **host && call.place.network.pod().whole_name.is_empty() {
         // Kubernetes: it stands in the hosts file of the pod, whatever the pod is called.
         true => Lookup::Found(own_name, vec![call.place.network.pod().address]),
         false => call.place.network.look_up(host),

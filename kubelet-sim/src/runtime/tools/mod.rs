@@ -227,11 +227,7 @@ impl Call<'_> {
         let host = || self.variables.get("HOSTNAME").unwrap_or_default().text;
         match (self.files().read(path), path) {
             (Err(Problem::Unknown), "/etc/hostname") => Ok(Value::of(host() + "\n")),
-            (Err(Problem::Unknown), "/etc/hosts") => Ok(Value::of(format!(
-                "# Kubernetes-managed hosts file.\n127.0.0.1\tlocalhost\n{}\t{}\n",
-                self.place.network.pod().address,
-                host()
-            ))),
+            (Err(Problem::Unknown), "/etc/hosts") => Ok(Value::of(self.place.network.pod().hosts_file(&host()))),
             (read, _) => read,
         }
     }

@@ -35,10 +35,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
         "date" => date(call, arguments.iter().find_map(|word| word.strip_prefix('+'))),
         "seq" => seq(call, &arguments),
         "tee" => return tee(call),
-        "hostname" => match arguments.first() {
-            Some(&"-i") => call.print(&format!("{}\n", call.place.network.pod().address)),
-            _ => call.print(&format!("{}\n", call.variables.get("HOSTNAME").unwrap_or_default().text)),
-        },
+        "hostname" => call.print(&(host_name(call, arguments.first().copied()) + "\n")),
         "grep" | "egrep" | "fgrep" => return grep(call),
         _ => match arguments.first() {
             None => call.print(&call.variables.listed()),
@@ -49,6 +46,20 @@ pub fn run(call: &Call<'_>) -> Outcome {
         },
     }
     Outcome::of(0)
+}
+
+/// Returns what `hostname` prints with an option.
+fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
+    let (pod, host) = (call.place.network.pod(), call.variables.get("HOSTNAME").unwrap_or_default().text);
+    let whole = if pod.whole_name.is_empty() { &host } else { &pod.whole_name };
+    let (short, domain) = whole.split_once('.').unwrap_or((whole, ""));
+    match option {
+        Some("-i" | "-I" | "--ip-address") => pod.address.to_string(),
+        Some("-f" | "--fqdn" | "--long") => whole.clone(),
+        Some("-s" | "--short") => short.to_owned(),
+        Some("-d" | "--domain") => domain.to_owned(),
+        _ => host.clone(),
+    }
 }
 
 /// Writes its input to files too.
