@@ -29,6 +29,10 @@ pub use views::{ProbeReport, ReadinessRule, Views};
 /// Number of earlier attempts to remember for each container: the back-off reaches its maximum well before.
 const REMEMBERED: usize = 12;
 
+/// How long a deleted pod stays after its last container has ended, in seconds. A real kubelet then takes down its network,
+/// its volumes and its cgroup.
+const TEARDOWN_SECONDS: i64 = 2;
+
 /// Reason and message for a pod that exceeds its `activeDeadlineSeconds`.
 const DEADLINE: (&str, &str) = ("DeadlineExceeded", "Pod was active on the node longer than the specified deadline");
 
@@ -256,7 +260,7 @@ pub fn decide(
     let states: Vec<ContainerState> = (0..look.slots.len()).map(|index| look.state(index)).collect();
     if look.has_ended() {
         if look.is_deleted() {
-            look.actions = vec![Action::Finish];
+            look.tear_down();
         } else if look.restarts_all() {
             look.actions = vec![Action::Restart];
         }
@@ -278,6 +282,20 @@ impl Look<'_> {
     /// Whether its containers have to end and no more may start. Kubernetes: what has succeeded or failed is final.
     fn is_ending(&self) -> bool {
         self.expired || self.is_deleted() || is_pod_terminal(self.pod)
+    }
+
+    /// Forgets a deleted pod whose containers have ended, once its teardown is over.
+    fn tear_down(&mut self) {
+        let exits = self.slots.iter().filter_map(|(_, _, view)| view.current.as_ref()?.exit.as_ref());
+        let ended = exits.filter_map(|exit| Timestamp::from_nanosecond(exit.finished_at.into()).ok()).max();
+        // A clock that was set back keeps no pod.
+        let due = ended.filter(|ended| *ended <= self.now);
+        let due = due.map(|ended| backoff::after(ended, self.timing.seconds(TEARDOWN_SECONDS)));
+        self.actions.clear();
+        match due.filter(|due| self.now < *due) {
+            Some(due) => self.wake(due),
+            None => self.actions.push(Action::Finish),
+        }
     }
 
     fn check_deadline(&mut self) {

@@ -191,7 +191,11 @@ fn a_deleted_pod_is_stopped_and_then_forgotten() {
     assert_eq!(signalled(&sooner, 110), [(0, 2)], "it was deleted again, with less time");
     assert!(decided(&deleted(pod("Always"), 25), &stopping, 110).actions.is_empty(), "it has 20 s left");
     assert!(sooner.events.is_empty());
-    let last = decided(&going, &with(attempt(0, Some((0, 101)))), 102);
+    let ended = with(attempt(0, Some((0, 101))));
+    let torn = decided(&going, &ended, 102);
+    assert_eq!((torn.actions.len(), torn.wake_at.is_some(), torn.status.phase.as_str()), (0, true, "Succeeded"));
+    assert_eq!(decided(&going, &ended, 50).actions, [Action::Finish], "the clock was set back");
+    let last = decided(&going, &ended, 103);
     assert_eq!((last.actions, last.status.phase.as_str()), (vec![Action::Finish], "Succeeded"));
 }
 
