@@ -1,5 +1,6 @@
 //! Keeps the runtime's service table up to date: which addresses lead to which pods.
 
+use std::collections::HashSet;
 use std::convert::Infallible;
 use std::time::Duration;
 
@@ -29,12 +30,13 @@ const REPEAT: Duration = Duration::from_secs(2);
 /// How late kube-proxy may be, in the cluster's time (its `minSyncPeriod`).
 const LATE: i64 = 1;
 
-/// Returns how long a node waits until it acts on changed endpoints.
+/// Returns how long a node waits until it takes an endpoint away.
 pub fn delay(flags: &KubeletFlags, timing: Timing) -> Duration {
     if flags.late_services { timing.seconds(LATE) } else { Duration::ZERO }
 }
 
-/// Watches services and endpoints, and acts on changes after `delay`. `nodes` returns the nodes that run in this process. Returns only on an
+/// Watches services and endpoints, and acts on changes: after `delay` if an endpoint goes, else at once. kube-proxy may be as
+/// quick or as late, and both are worst for a rollout. `nodes` returns the nodes that run in this process. Returns only on an
 /// error that a retry cannot fix.
 pub async fn follow(
     nodes: &(dyn Fn() -> Vec<ServedNode> + Sync),
@@ -55,6 +57,17 @@ pub async fn follow(
     }
 }
 
+/// Whether a table lacks an endpoint that the one before it has.
+fn loses_endpoints(before: &[Route], after: &[Route]) -> bool {
+    fn endpoints(routes: &[Route]) -> impl Iterator<Item = (&str, &str, u32)> {
+        routes.iter().flat_map(|Route { port, .. }| {
+            port.backends.iter().map(|backend| (port.name.as_str(), backend.address.as_str(), backend.port))
+        })
+    }
+    let kept: HashSet<_> = endpoints(after).collect();
+    endpoints(before).any(|endpoint| !kept.contains(&endpoint))
+}
+
 /// The objects that the table is made of.
 struct Known<'a> {
     services: &'a Cache<Service>,
@@ -62,7 +75,7 @@ struct Known<'a> {
     placed: &'a Placed,
     nodes: &'a (dyn Fn() -> Vec<ServedNode> + Sync),
     recorder: &'a Recorder,
-    /// Between a change and the table with it.
+    /// Between the end of an endpoint and the table without it.
     delay: Duration,
 }
 
@@ -71,8 +84,11 @@ impl Known<'_> {
     async fn sync(&self, runtime: &Runtime) -> Infallible {
         self.services.wait_for(1).await;
         self.slices.wait_for(1).await;
-        let mut reported = Vec::new();
+        let (mut reported, mut sent) = (Vec::new(), Vec::new());
         loop {
+            if !self.delay.is_zero() && loses_endpoints(&sent, &self.routes()) {
+                tokio::time::sleep(self.delay).await;
+            }
             let start = Instant::now();
             let routes = self.routes();
             let ports = routes.iter().map(|route| route.port.clone()).collect();
@@ -84,13 +100,11 @@ impl Known<'_> {
                         .iter()
                         .filter(|unbound| !reported.contains(*unbound))
                         .for_each(|new| self.report(&routes, new));
-                    reported = unbound;
+                    (reported, sent) = (unbound, routes);
                     // With many nodes, the table is long. Kubernetes: kube-proxy rests for a second.
                     tokio::time::sleep(start.elapsed().saturating_mul(REST).min(LONGEST_REST)).await;
                     // Send the table again after a change or a timeout.
-                    if tokio::time::timeout(REPEAT, self.placed.changed.notified()).await.is_ok() {
-                        tokio::time::sleep(self.delay).await;
-                    }
+                    tokio::time::timeout(REPEAT, self.placed.changed.notified()).await.ok();
                 }
                 Err(error) => {
                     tracing::debug!(%error, "could not send the services to the runtime");

@@ -40,7 +40,7 @@ pub struct KubeletFlags {
     #[command(flatten)]
     pub containers: ContainerFlags,
 
-    /// Act on changed endpoints up to a second of the cluster's time later, as kube-proxy may
+    /// Take an endpoint away up to a second of the cluster's time late, as kube-proxy may
     #[arg(long)]
     pub late_services: bool,
 
