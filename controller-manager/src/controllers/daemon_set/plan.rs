@@ -22,8 +22,8 @@ use crate::controllers::revisions::{self, Naming, Present, Snapshot};
 use crate::runtime::ownership::{claim, settle};
 use crate::runtime::{Action, Plan};
 
-/// Maximum number of pods to create, and to delete, at once, as in Kubernetes.
-const BURST: usize = 250;
+/// Maximum number of pods to create, and to delete, at once: as for other workloads, and twice Kubernetes' number.
+const BURST: usize = 500;
 /// Rest after a reconciliation, for each hundred nodes.
 const REST: Duration = Duration::from_millis(2);
 
