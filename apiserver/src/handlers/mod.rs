@@ -9,12 +9,14 @@ mod metrics;
 mod read;
 mod review;
 mod streams;
+mod tapped;
 mod traced;
 mod usage;
 mod versions;
 mod write;
 
-use http::HeaderMap;
+use http::header::USER_AGENT;
+use http::{HeaderMap, HeaderValue};
 use squall_api::{Error, Kind};
 use squall_process::identity::Caller;
 
@@ -28,6 +30,7 @@ pub use logs::LogQuery;
 pub use metrics::measured;
 pub use read::{ListQuery, WatchQuery};
 pub use streams::{Command, Output, Ports};
+pub use tapped::{Watch, is_lost};
 pub use write::{Deleting, PatchBody, TOKEN_REQUEST};
 
 /// Access to the objects on behalf of one caller.
@@ -35,25 +38,32 @@ pub use write::{Deleting, PatchBody, TOKEN_REQUEST};
 pub struct Handlers {
     registry: Registry,
     caller: Caller,
+    /// The user agent of the request; `None` if the server asks itself.
+    agent: Option<HeaderValue>,
 }
 
 impl Handlers {
     /// Creates the handlers of a caller.
     #[must_use]
     pub fn new(registry: Registry, caller: Caller) -> Self {
-        Self { registry, caller }
+        Self { registry, caller, agent: None }
     }
 
     /// Returns the handlers of the caller that a request's headers stand in for; the same ones if there is none.
     pub fn acting(&self, headers: &HeaderMap) -> Result<Self, Error> {
         let caller = acting(self.caller.clone(), headers, |action| self.may(action))?;
-        Ok(Self::new(self.registry.clone(), caller))
+        let agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
+        Ok(Self { registry: self.registry.clone(), caller, agent: Some(agent) })
     }
 
     /// Returns the handlers of a user whom this caller may stand in for.
     pub fn acting_as(&self, user: &str, groups: &[String]) -> Result<Self, Error> {
         let caller = acting_as(&self.caller, user, groups, |action| self.may(action))?;
-        Ok(Self::new(self.registry.clone(), caller))
+        Ok(Self { caller, ..self.clone() })
+    }
+
+    fn agent(&self) -> Option<&str> {
+        self.agent.as_ref().map(|agent| agent.to_str().unwrap_or_default())
     }
 
     fn may(&self, action: &Action<'_>) -> bool {

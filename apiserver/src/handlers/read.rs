@@ -10,12 +10,14 @@ use squall_api::{Error, Kind, Object};
 use tokio::time::Instant;
 
 use super::Handlers;
+use super::tapped::{DryRun, Says, Watch};
 use crate::admission;
 use crate::authorization::Verb;
 use crate::conversion::stored;
 use crate::keys;
-use crate::registry::{ListOptions, Listing, Selection, VersionOptions, WatchStart, decode_stored};
+use crate::registry::{Freshness, ListOptions, Listing, Selection, VersionOptions, WatchStart, decode_stored};
 use crate::request::ResourceRef;
+use crate::store::Revision;
 use crate::watch::Watcher;
 
 /// Without a client timeout, a watch ends after this time or up to twice this time (Kubernetes: 30 to 60 minutes).
@@ -54,6 +56,11 @@ pub struct WatchQuery {
 }
 
 impl ListQuery {
+    /// Returns the same query for exactly one revision. Kubernetes: a list of any revision comes in one piece.
+    fn at(&self, revision: Revision) -> Self {
+        Self { version: revision.to_string(), matching: "Exact".to_owned(), limit: 0, ..self.clone() }
+    }
+
     fn versions(&self) -> VersionOptions<'_> {
         VersionOptions {
             version: &self.version,
@@ -67,7 +74,11 @@ impl ListQuery {
 impl Handlers {
     /// Returns an object, its status or its scale.
     pub async fn get(&self, resource: &ResourceRef, version: &str) -> Result<Any, Error> {
-        self.authorize(Verb::Get, resource)?;
+        let admitted = self.admit(Verb::Get, resource, Says::Nothing, DryRun::default()).await?;
+        admitted.done(self.get_here(resource, version).await).await
+    }
+
+    async fn get_here(&self, resource: &ResourceRef, version: &str) -> Result<Any, Error> {
         match resource.kind {
             Kind::Lease => admission::restrict_node(&self.caller, resource, None)?,
             kind if admission::belongs_to_pods(kind) => self.restrict_reads(resource).await?,
@@ -128,7 +139,12 @@ impl Handlers {
 
     /// Lists a collection. The list is truncated when its objects exceed `max_bytes`.
     pub async fn list(&self, resource: &ResourceRef, query: &ListQuery, max_bytes: usize) -> Result<Listing, Error> {
-        self.authorize(Verb::List, resource)?;
+        let admitted = self.admit(Verb::List, resource, Says::Query(query), DryRun::default()).await?;
+        let older = admitted.older().map(|revision| query.at(revision));
+        admitted.done(self.list_here(resource, older.as_ref().unwrap_or(query), max_bytes).await).await
+    }
+
+    async fn list_here(&self, resource: &ResourceRef, query: &ListQuery, max_bytes: usize) -> Result<Listing, Error> {
         admission::restrict_node_list(&self.caller, resource, &query.fields)?;
         // That costs as much as a restart.
         let reaches_back = query.reaches_back && self.caller.is_master();
@@ -163,13 +179,26 @@ impl Handlers {
     }
 
     /// Watches a collection.
-    pub async fn watch(&self, resource: &ResourceRef, query: &WatchQuery) -> Result<Watcher, Error> {
-        self.authorize(Verb::Watch, resource)?;
+    pub async fn watch(&self, resource: &ResourceRef, query: &WatchQuery) -> Result<Watch, Error> {
+        let admitted = self.admit(Verb::Watch, resource, Says::Query(&query.list), DryRun::default()).await?;
+        let watcher = self.watch_here(resource, query, admitted.older()).await;
+        Ok(self.tapped(admitted.done(watcher).await?, resource, &query.list))
+    }
+
+    async fn watch_here(
+        &self,
+        resource: &ResourceRef,
+        query: &WatchQuery,
+        older: Option<Revision>,
+    ) -> Result<Watcher, Error> {
         admission::restrict_node_list(&self.caller, resource, &query.list.fields)?;
         let stored = stored(&self.registry, resource)?;
         let fields = resource.kind.stored_fields(&query.list.fields);
         let selection = Selection::parse(stored.as_ref().unwrap_or(resource), &query.list.labels, &fields)?;
-        let start = WatchStart::of(&query.list.versions())?;
+        let start = match (WatchStart::of(&query.list.versions())?, older) {
+            (WatchStart::Initial(_), Some(revision)) => WatchStart::Initial(Freshness::Exact(revision)),
+            (start, _) => start,
+        };
         let seconds = match query.timeout_seconds {
             0 => fastrand::u64(WATCH_SECONDS..2 * WATCH_SECONDS),
             seconds => seconds,

@@ -16,6 +16,7 @@ use squall_api::{Error, Kind, Object};
 use squall_proto::TYPE_PREFIX;
 
 use super::admitted::Both;
+use super::tapped::{DryRun, Says};
 use super::traced::traced;
 use super::versions::Change;
 use super::{Body, Handlers, ListQuery, numbered};
@@ -103,9 +104,9 @@ impl Handlers {
     /// Creates an object, or binds or evicts a pod.
     pub async fn create(&self, resource: &ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("create", resource, options);
-        self.authorize(Verb::Create, resource)?;
+        let admitted = self.admit(Verb::Create, resource, Says::Object(&body), DryRun(options.dry_run)).await?;
         let create = |handlers: Self, resource| handlers.create_here(resource, body.clone(), options.clone()).boxed();
-        self.write(resource, body.len(), create).await
+        admitted.done(self.write(resource, body.len(), create).await).await
     }
 
     async fn create_here(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
@@ -190,9 +191,9 @@ impl Handlers {
     /// Replaces an object, its status or its scale.
     pub async fn update(&self, resource: &ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("update", resource, options);
-        self.authorize(Verb::Update, resource)?;
+        let admitted = self.admit(Verb::Update, resource, Says::Object(&body), DryRun(options.dry_run)).await?;
         let update = |handlers: Self, resource| handlers.update_here(resource, body.clone(), options.clone()).boxed();
-        self.write(resource, body.len(), update).await
+        admitted.done(self.write(resource, body.len(), update).await).await
     }
 
     async fn update_here(self, resource: ResourceRef, body: Body, options: WriteOptions) -> Result<Reply, Error> {
@@ -221,9 +222,9 @@ impl Handlers {
     /// Changes a part of an object.
     pub async fn patch(&self, resource: &ResourceRef, body: PatchBody, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("patch", resource, options);
-        self.authorize(Verb::Patch, resource)?;
+        let admitted = self.admit(Verb::Patch, resource, Says::Patch(&body.bytes), DryRun(options.dry_run)).await?;
         let patch = |handlers: Self, resource| handlers.patch_here(resource, body.clone(), options.clone()).boxed();
-        self.write(resource, body.bytes.len(), patch).await
+        admitted.done(self.write(resource, body.bytes.len(), patch).await).await
     }
 
     async fn patch_here(self, resource: ResourceRef, body: PatchBody, options: WriteOptions) -> Result<Reply, Error> {
@@ -259,8 +260,8 @@ impl Handlers {
     /// Deletes an object, or marks it for deletion.
     pub async fn delete(&self, resource: &ResourceRef, how: &Deleting, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("delete", resource, options);
-        self.authorize(Verb::Delete, resource)?;
-        self.delete_here(resource, how, &self.on_behalf(options)).await
+        let admitted = self.admit(Verb::Delete, resource, Says::Nothing, DryRun(options.dry_run)).await?;
+        admitted.done(self.delete_here(resource, how, &self.on_behalf(options)).await).await
     }
 
     async fn delete_here(
@@ -283,10 +284,21 @@ impl Handlers {
         how: &Deleting,
         options: WriteOptions,
     ) -> Result<Vec<Object>, Error> {
-        self.authorize(Verb::DeleteCollection, resource)?;
+        let admitted =
+            self.admit(Verb::DeleteCollection, resource, Says::Query(query), DryRun(options.dry_run)).await?;
+        admitted.done(self.delete_all(resource, query, how, options).await).await
+    }
+
+    async fn delete_all(
+        &self,
+        resource: &ResourceRef,
+        query: &ListQuery,
+        how: &Deleting,
+        options: WriteOptions,
+    ) -> Result<Vec<Object>, Error> {
         // The ID is for the whole request: with the same one, all deletes but the first would look like repetitions.
         let options = WriteOptions { request_id: None, ..self.on_behalf(options) };
-        let reader = Self { registry: self.registry.clone(), caller: squall_process::identity::Caller::server() };
+        let reader = Self::new(self.registry.clone(), squall_process::identity::Caller::server());
         let listing = reader.list(resource, query, usize::MAX).await?;
         let mut deleted = Vec::new();
         for entry in &listing.entries {

@@ -8,6 +8,7 @@ use squall_api::Error;
 use super::accept::{Encoding, Format, Shape};
 use super::encode::{Layout, Writer};
 use super::table::Include;
+use crate::handlers::is_lost;
 
 /// An error to send to a client.
 #[derive(Debug)]
@@ -48,6 +49,9 @@ impl From<Error> for Failure {
 
 impl IntoResponse for Failure {
     fn into_response(self) -> Response {
+        if is_lost(&self.error) {
+            return broken_off();
+        }
         let status = &self.error.status;
         let Form { encoding, layout } = self.form;
         let writer = Writer {
@@ -66,6 +70,12 @@ impl IntoResponse for Failure {
         }
         response
     }
+}
+
+/// An answer that breaks its connection, or its stream, before any of it is sent.
+fn broken_off() -> Response {
+    let nothing = futures_util::stream::iter([Err::<Vec<u8>, _>(std::io::Error::other("the answer is lost"))]);
+    (StatusCode::GATEWAY_TIMEOUT, axum::body::Body::from_stream(nothing)).into_response()
 }
 
 /// The layout of JSON for a client: indented with `pretty=true`, and for curl, Wget and browsers.

@@ -139,7 +139,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     let collection = resource.name.is_empty();
     // Nobody who may not do it makes this server read a body.
     if let Some(verb) = written(&parts.method, collection) {
-        handlers.authorize(verb, &resource)?;
+        handlers.permit(verb, &resource).await?;
     }
     if let Subresource::Unknown(part) = &resource.subresource {
         return Err(Error::no_such_part(resource.kind, &resource.name, part));

@@ -19,10 +19,11 @@ use super::accept::{Encoding, Shape};
 use super::encode::{Layout, Writer, in_envelope, status_json};
 use super::table::{self, Headings};
 use crate::front::fairness::AnswerBytes;
+use crate::handlers::Watch;
 use crate::registry::{any, decode};
 use crate::request::Served;
 use crate::store::Revision;
-use crate::watch::{Event, Fate, Watcher};
+use crate::watch::{Event, Fate};
 
 /// Most watches are idle. A longer event takes room of its own (`answering.rs`).
 const IDLE: AnswerBytes = AnswerBytes(1 << 10);
@@ -38,7 +39,7 @@ struct Lines {
 }
 
 /// Responds to a watch request.
-pub fn respond(watcher: Watcher, writer: &Writer) -> Result<Response, Error> {
+pub fn respond(watcher: Watch, writer: &Writer) -> Result<Response, Error> {
     let lines = Lines { served: watcher.served().clone(), writer: writer.clone(), headings: Headings::Shown };
     let events = stream::unfold(Some((watcher, lines)), |rest| async move {
         let (mut watcher, mut lines) = rest?;

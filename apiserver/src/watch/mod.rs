@@ -195,6 +195,12 @@ impl Watcher {
         self
     }
 
+    /// Returns the revision up to which everything has been read.
+    #[must_use]
+    pub const fn position(&self) -> Revision {
+        self.position
+    }
+
     /// Returns the kind of the watched objects, as the client sees them.
     #[must_use]
     pub fn served(&self) -> &Served {

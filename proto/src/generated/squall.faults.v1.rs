@@ -123,6 +123,142 @@ pub struct InForce {
     #[prost(message, optional, tag = "2")]
     pub receipt: ::core::option::Option<Receipt>,
 }
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct TapOrder {
+    #[prost(oneof = "tap_order::Order", tags = "1, 2, 3")]
+    pub order: ::core::option::Option<tap_order::Order>,
+}
+/// Nested message and enum types in `TapOrder`.
+pub mod tap_order {
+    #[derive(Clone, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Order {
+        #[prost(message, tag = "1")]
+        Askers(super::Askers),
+        #[prost(message, tag = "2")]
+        Ruling(super::Ruling),
+        /// Makes each open watch ask whether it goes on.
+        #[prost(bool, tag = "3")]
+        Prod(bool),
+    }
+}
+/// The clients of a tap. What is empty fits all.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Askers {
+    #[prost(string, tag = "1")]
+    pub user: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub group: ::prost::alloc::string::String,
+    /// A part of the user agent.
+    #[prost(string, tag = "3")]
+    pub agent: ::prost::alloc::string::String,
+}
+/// A request for objects.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Call {
+    /// Tells it from the other requests of this process.
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    #[prost(string, tag = "2")]
+    pub user: ::prost::alloc::string::String,
+    #[prost(string, repeated, tag = "3")]
+    pub groups: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    #[prost(string, tag = "4")]
+    pub agent: ::prost::alloc::string::String,
+    /// As in a role: `create`, `watch`.
+    #[prost(string, tag = "5")]
+    pub verb: ::prost::alloc::string::String,
+    /// The API group.
+    #[prost(string, tag = "6")]
+    pub group: ::prost::alloc::string::String,
+    #[prost(string, tag = "7")]
+    pub kind: ::prost::alloc::string::String,
+    #[prost(string, tag = "8")]
+    pub plural: ::prost::alloc::string::String,
+    #[prost(string, tag = "9")]
+    pub subresource: ::prost::alloc::string::String,
+    #[prost(string, tag = "10")]
+    pub namespace: ::prost::alloc::string::String,
+    /// Empty for a collection, and for an object whose name is to be generated.
+    #[prost(string, tag = "11")]
+    pub name: ::prost::alloc::string::String,
+    /// The selectors of a collection.
+    #[prost(string, tag = "12")]
+    pub labels: ::prost::alloc::string::String,
+    #[prost(string, tag = "13")]
+    pub fields: ::prost::alloc::string::String,
+    /// The resource version that a read asks for.
+    #[prost(string, tag = "14")]
+    pub version: ::prost::alloc::string::String,
+    #[prost(bool, tag = "15")]
+    pub dry_run: bool,
+    /// The object or the patch of a write, as JSON if it can be read.
+    #[prost(bytes = "bytes", tag = "16")]
+    pub body: ::prost::bytes::Bytes,
+}
+/// A step of a request, which waits for a ruling.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Step {
+    /// Names it in the ruling.
+    #[prost(uint64, tag = "1")]
+    pub id: u64,
+    #[prost(message, optional, tag = "2")]
+    pub call: ::core::option::Option<Call>,
+    #[prost(enumeration = "Stage", tag = "3")]
+    pub stage: i32,
+    /// The HTTP status of the answer, and the message of a refusal.
+    #[prost(int32, tag = "4")]
+    pub code: i32,
+    #[prost(string, tag = "5")]
+    pub message: ::prost::alloc::string::String,
+    /// The objects of the answer or of the event.
+    #[prost(message, repeated, tag = "6")]
+    pub objects: ::prost::alloc::vec::Vec<Sighting>,
+    /// The revision of a list.
+    #[prost(uint64, tag = "7")]
+    pub revision: u64,
+}
+/// An object as a client is shown it.
+#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Sighting {
+    #[prost(string, tag = "1")]
+    pub namespace: ::prost::alloc::string::String,
+    #[prost(string, tag = "2")]
+    pub name: ::prost::alloc::string::String,
+    #[prost(string, tag = "3")]
+    pub uid: ::prost::alloc::string::String,
+    #[prost(uint64, tag = "4")]
+    pub revision: u64,
+    /// Whether it is shown as deleted.
+    #[prost(bool, tag = "5")]
+    pub gone: bool,
+    /// Empty in a list.
+    #[prost(bytes = "bytes", tag = "6")]
+    pub json: ::prost::bytes::Bytes,
+}
+#[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Message)]
+pub struct Ruling {
+    #[prost(uint64, tag = "1")]
+    pub step: u64,
+    /// Without one, the request goes on.
+    #[prost(oneof = "ruling::Verdict", tags = "2, 3, 4")]
+    pub verdict: ::core::option::Option<ruling::Verdict>,
+}
+/// Nested message and enum types in `Ruling`.
+pub mod ruling {
+    /// Without one, the request goes on.
+    #[derive(Clone, Copy, PartialEq, Eq, Hash, ::prost::Oneof)]
+    pub enum Verdict {
+        /// The client gets an error with this HTTP status instead. It ends a watch.
+        #[prost(int32, tag = "2")]
+        Answer(i32),
+        /// The client gets no answer. A watch ends without a word.
+        #[prost(bool, tag = "3")]
+        Lose(bool),
+        /// A list that may be of any revision is of this one.
+        #[prost(uint64, tag = "4")]
+        Older(u64),
+    }
+}
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
 #[repr(i32)]
 pub enum Passage {
@@ -177,6 +313,46 @@ impl NodePart {
         match value {
             "NODE_PART_KUBELET" => Some(Self::Kubelet),
             "NODE_PART_RUNTIME" => Some(Self::Runtime),
+            _ => None,
+        }
+    }
+}
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, ::prost::Enumeration)]
+#[repr(i32)]
+pub enum Stage {
+    /// The request is permitted, and nothing has been done.
+    Asked = 0,
+    /// The request has been done or refused, and its answer is about to be sent.
+    Done = 1,
+    /// A watch is about to send an event.
+    Event = 2,
+    /// A watch is about to send one of the objects that it begins with.
+    Initial = 3,
+    /// A watch is open, and has been prodded.
+    Open = 4,
+}
+impl Stage {
+    /// String value of the enum field names used in the ProtoBuf definition.
+    ///
+    /// The values are not transformed in any way and thus are considered stable
+    /// (if the ProtoBuf definition does not change) and safe for programmatic use.
+    pub fn as_str_name(&self) -> &'static str {
+        match self {
+            Self::Asked => "STAGE_ASKED",
+            Self::Done => "STAGE_DONE",
+            Self::Event => "STAGE_EVENT",
+            Self::Initial => "STAGE_INITIAL",
+            Self::Open => "STAGE_OPEN",
+        }
+    }
+    /// Creates an enum from field names used in the ProtoBuf definition.
+    pub fn from_str_name(value: &str) -> ::core::option::Option<Self> {
+        match value {
+            "STAGE_ASKED" => Some(Self::Asked),
+            "STAGE_DONE" => Some(Self::Done),
+            "STAGE_EVENT" => Some(Self::Event),
+            "STAGE_INITIAL" => Some(Self::Initial),
+            "STAGE_OPEN" => Some(Self::Open),
             _ => None,
         }
     }
@@ -339,6 +515,32 @@ pub mod faults_client {
                 .insert(GrpcMethod::new("squall.faults.v1.Faults", "List"));
             self.inner.unary(req, path, codec).await
         }
+        /// Lets the caller rule on the requests of some clients of an apiserver, for as long as the stream is open. The first
+        /// order says whose. Each step of such a request waits for its ruling.
+        pub async fn tap(
+            &mut self,
+            request: impl tonic::IntoStreamingRequest<Message = super::TapOrder>,
+        ) -> std::result::Result<
+            tonic::Response<tonic::codec::Streaming<super::Step>>,
+            tonic::Status,
+        > {
+            self.inner
+                .ready()
+                .await
+                .map_err(|e| {
+                    tonic::Status::unknown(
+                        format!("Service was not ready: {}", e.into()),
+                    )
+                })?;
+            let codec = tonic_prost::ProstCodec::default();
+            let path = http::uri::PathAndQuery::from_static(
+                "/squall.faults.v1.Faults/Tap",
+            );
+            let mut req = request.into_streaming_request();
+            req.extensions_mut()
+                .insert(GrpcMethod::new("squall.faults.v1.Faults", "Tap"));
+            self.inner.streaming(req, path, codec).await
+        }
     }
 }
 /// Generated server implementations.
@@ -370,6 +572,18 @@ pub mod faults_server {
             &self,
             request: tonic::Request<super::ListRequest>,
         ) -> std::result::Result<tonic::Response<super::ListReply>, tonic::Status>;
+        /// Server streaming response type for the Tap method.
+        type TapStream: tonic::codegen::tokio_stream::Stream<
+                Item = std::result::Result<super::Step, tonic::Status>,
+            >
+            + std::marker::Send
+            + 'static;
+        /// Lets the caller rule on the requests of some clients of an apiserver, for as long as the stream is open. The first
+        /// order says whose. Each step of such a request waits for its ruling.
+        async fn tap(
+            &self,
+            request: tonic::Request<tonic::Streaming<super::TapOrder>>,
+        ) -> std::result::Result<tonic::Response<Self::TapStream>, tonic::Status>;
     }
     #[derive(Debug)]
     pub struct FaultsServer<T> {
@@ -572,6 +786,50 @@ pub mod faults_server {
                                 max_encoding_message_size,
                             );
                         let res = grpc.unary(method, req).await;
+                        Ok(res)
+                    };
+                    Box::pin(fut)
+                }
+                "/squall.faults.v1.Faults/Tap" => {
+                    #[allow(non_camel_case_types)]
+                    struct TapSvc<T: Faults>(pub Arc<T>);
+                    impl<T: Faults> tonic::server::StreamingService<super::TapOrder>
+                    for TapSvc<T> {
+                        type Response = super::Step;
+                        type ResponseStream = T::TapStream;
+                        type Future = BoxFuture<
+                            tonic::Response<Self::ResponseStream>,
+                            tonic::Status,
+                        >;
+                        fn call(
+                            &mut self,
+                            request: tonic::Request<tonic::Streaming<super::TapOrder>>,
+                        ) -> Self::Future {
+                            let inner = Arc::clone(&self.0);
+                            let fut = async move {
+                                <T as Faults>::tap(&inner, request).await
+                            };
+                            Box::pin(fut)
+                        }
+                    }
+                    let accept_compression_encodings = self.accept_compression_encodings;
+                    let send_compression_encodings = self.send_compression_encodings;
+                    let max_decoding_message_size = self.max_decoding_message_size;
+                    let max_encoding_message_size = self.max_encoding_message_size;
+                    let inner = self.inner.clone();
+                    let fut = async move {
+                        let method = TapSvc(inner);
+                        let codec = tonic_prost::ProstCodec::default();
+                        let mut grpc = tonic::server::Grpc::new(codec)
+                            .apply_compression_config(
+                                accept_compression_encodings,
+                                send_compression_encodings,
+                            )
+                            .apply_max_message_size_config(
+                                max_decoding_message_size,
+                                max_encoding_message_size,
+                            );
+                        let res = grpc.streaming(method, req).await;
                         Ok(res)
                     };
                     Box::pin(fut)

@@ -2,7 +2,7 @@
 //! that is started without such a socket cannot be broken.
 //!
 //! `board` holds the active faults of this process; `clock`, `watches` and an apiserver's disk look them up. `switch`
-//! is the client and `service` the server of the protocol. `begin` makes a process breakable. `mutants` are protections
+//! is the client and `service` the server of the protocol. By `taps`, somebody rules on single requests. `begin` makes a process breakable. `mutants` are protections
 //! that can be disabled, to check that their absence is detected.
 
 mod begin;
@@ -11,6 +11,7 @@ mod clock;
 pub mod mutants;
 mod service;
 mod switch;
+pub mod taps;
 mod watches;
 
 pub use begin::{begin, begin_with};

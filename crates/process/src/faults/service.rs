@@ -4,13 +4,16 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
+use futures_util::stream::BoxStream;
 use squall_proto::squall::faults::v1::faults_server::{Faults, FaultsServer};
 use squall_proto::squall::faults::v1::{
-    Fault, HealReply, HealRequest, InForce, InjectReply, InjectRequest, ListReply, ListRequest, Receipt,
+    Fault, HealReply, HealRequest, InForce, InjectReply, InjectRequest, ListReply, ListRequest, Receipt, Step, TapOrder,
 };
 use tokio::net::UnixListener;
 use tokio_stream::wrappers::UnixListenerStream;
-use tonic::{Request, Response, Status};
+use tonic::{Request, Response, Status, Streaming};
+
+use crate::faults::taps;
 
 /// A target of faults: a process, or the links of a cluster.
 pub trait Target: Send + Sync + 'static {
@@ -26,6 +29,12 @@ struct Service(Arc<dyn Target>);
 
 #[tonic::async_trait]
 impl Faults for Service {
+    type TapStream = BoxStream<'static, Result<Step, Status>>;
+
+    async fn tap(&self, request: Request<Streaming<TapOrder>>) -> Result<Response<Self::TapStream>, Status> {
+        taps::open(request.into_inner()).await.map(Response::new)
+    }
+
     async fn inject(&self, request: Request<InjectRequest>) -> Result<Response<InjectReply>, Status> {
         let fault = request.into_inner().fault.ok_or_else(|| Status::invalid_argument("the request has no fault"))?;
         let text = format!("{fault:?}");

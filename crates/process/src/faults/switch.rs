@@ -11,8 +11,11 @@ use hyper_util::rt::TokioIo;
 use squall_proto::squall::faults::v1::faults_client::FaultsClient;
 use squall_proto::squall::faults::v1::{Fault, HealRequest, InForce, InjectRequest, ListRequest, Receipt};
 use tokio::net::UnixStream;
+use tokio_stream::StreamExt;
 use tonic::transport::{Channel, Endpoint, Uri};
 use tonic::{Code, Response, Status};
+
+use crate::faults::taps::{Askers, Orders, Steps};
 
 /// The timeout of a request; a process that does not answer in time is probably frozen.
 const LIMIT: Duration = Duration::from_secs(5);
@@ -66,6 +69,13 @@ impl Switch {
     pub async fn heal(&self, name: &str) -> Result<Receipt, SwitchError> {
         let asked = self.client.clone().heal(HealRequest { name: name.to_owned() }).await;
         answered(asked)?.receipt.ok_or_else(|| SwitchError::Refused("the reply has no receipt".to_owned()))
+    }
+
+    /// Taps the requests of some clients of an apiserver. It returns once their steps wait for rulings.
+    pub async fn tap(&self, askers: Askers) -> Result<(Orders, Steps), SwitchError> {
+        let (orders, sent) = Orders::beginning_with(askers);
+        let mut client = self.client.clone().max_decoding_message_size(usize::MAX);
+        Ok((orders, Box::pin(answered(client.tap(sent).await)?.map_while(Result::ok))))
     }
 
     /// Returns the active faults.

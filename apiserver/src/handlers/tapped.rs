@@ -1,0 +1,319 @@
+//! Requests on which somebody rules (`squall_process::faults::taps`): this tells of each of their steps, and carries out the
+//! verdict. A client sees only what a real apiserver may do to it.
+
+use std::collections::VecDeque;
+
+use bytes::Bytes;
+use futures_util::future::{BoxFuture, FutureExt};
+use prost_types::Any;
+use squall_api::decode::FieldValidation;
+use squall_api::error::Reason;
+use squall_api::{Error, Object};
+use squall_process::faults::taps::{self, Call, Sighting, Stage, Step, Verdict};
+use squall_process::identity::Caller;
+
+use super::{Body, Handlers, ListQuery};
+use crate::authorization::Verb;
+use crate::registry::{Listing, Reply, decode, decode_stored};
+use crate::request::{ResourceRef, Served};
+use crate::store::Revision;
+use crate::watch::{Event, Fate, Watcher};
+
+/// The message of the error that stands for no answer at all.
+const LOST: &str = "the connection was lost";
+
+/// Whether the client is to get no answer.
+#[must_use]
+pub fn is_lost(error: &Error) -> bool {
+    error.is(Reason::Timeout) && error.status.message == LOST
+}
+
+/// What a request says besides its verb and its resource.
+#[derive(Clone, Copy)]
+pub(super) enum Says<'a> {
+    Nothing,
+    Query(&'a ListQuery),
+    Object(&'a Body),
+    Patch(&'a Bytes),
+}
+
+/// A permitted request. Most have no tap.
+pub(super) struct Admitted(Option<Box<Tapped>>);
+
+struct Tapped {
+    call: Call,
+    resource: ResourceRef,
+    older: Option<Revision>,
+}
+
+/// An answer, as a tap is told of it.
+pub(super) trait Answer {
+    /// Adds what it shows to a step.
+    fn tell(&self, step: &mut Step);
+}
+
+impl Handlers {
+    /// Returns an error if the caller may not make a request. A tap learns of the refusal.
+    pub async fn permit(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
+        match self.authorize(verb, resource) {
+            Err(error) if self.is_tapped() => {
+                let tapped = Tapped { call: self.call(verb, resource), resource: resource.clone(), older: None };
+                Admitted(Some(Box::new(tapped))).done(Err(error)).await
+            }
+            result => result,
+        }
+    }
+
+    /// Lets a request begin: it is permitted, and no tap is against it.
+    pub(super) async fn admit(
+        &self,
+        verb: Verb,
+        resource: &ResourceRef,
+        says: Says<'_>,
+        dry_run: DryRun,
+    ) -> Result<Admitted, Error> {
+        if !self.is_tapped() {
+            return self.authorize(verb, resource).map(|()| Admitted(None));
+        }
+        // In a box: the state of this wait would make every request larger.
+        Box::pin(async {
+            self.permit(verb, resource).await?;
+            let mut call = Call { dry_run: dry_run.0, ..self.call(verb, resource) };
+            says.tell(resource, &mut call);
+            let older = match taps::ask(step(&call, Stage::Asked)).await {
+                // Kubernetes: only this version lets a member answer from whatever it has.
+                Some(Verdict::Older(revision)) => Some(revision).filter(|_| call.version == "0"),
+                Some(verdict) => return Err(error_of(verdict, resource, &call.name)),
+                None => None,
+            };
+            Ok(Admitted(Some(Box::new(Tapped { call, resource: resource.clone(), older }))))
+        })
+        .await
+    }
+
+    fn is_tapped(&self) -> bool {
+        self.agent().is_some_and(|agent| taps::is_tapped(&self.caller, agent))
+    }
+
+    fn call(&self, verb: Verb, resource: &ResourceRef) -> Call {
+        call(&self.caller, self.agent().unwrap_or_default(), verb, resource)
+    }
+
+    /// Lets taps rule on a watch, also those that open later.
+    pub(super) fn tapped(&self, watcher: Watcher, resource: &ResourceRef, query: &ListQuery) -> Watch {
+        let mut call = self.call(Verb::Watch, resource);
+        Says::Query(query).tell(resource, &mut call);
+        let (mut prods, caller, open) = (taps::prods(), self.caller.clone(), step(&call, Stage::Open));
+        let agent = call.agent.clone();
+        let ending = async move {
+            while prods.changed().await.is_ok() {
+                if taps::is_tapped(&caller, &agent)
+                    && let Some(verdict) = Box::pin(taps::ask(open.clone())).await
+                {
+                    return verdict;
+                }
+            }
+            std::future::pending().await
+        };
+        let (began, caller, resource) = (watcher.position(), self.caller.clone(), resource.clone());
+        let stream = Box::new(Stream { watcher, began, caller, call, held: VecDeque::new() });
+        Watch { stream, resource, ending: ending.boxed() }
+    }
+}
+
+/// Whether a write is only tried.
+#[derive(Clone, Copy, Default)]
+pub(super) struct DryRun(pub bool);
+
+impl Admitted {
+    /// Returns the revision that a list has to be of, if a tap says so.
+    pub(super) fn older(&self) -> Option<Revision> {
+        self.0.as_ref()?.older
+    }
+
+    /// Returns what the client gets for a result.
+    pub(super) async fn done<T: Answer>(self, result: Result<T, Error>) -> Result<T, Error> {
+        let Some(tapped) = self.0 else { return result };
+        let mut step = Step { code: 200, ..step(&tapped.call, Stage::Done) };
+        match &result {
+            Ok(answer) => answer.tell(&mut step),
+            Err(error) => (step.code, step.message) = (error.status.code, error.status.message.clone()),
+        }
+        match Box::pin(taps::ask(step)).await {
+            None | Some(Verdict::Older(_)) => result,
+            Some(verdict) => Err(error_of(verdict, &tapped.resource, &tapped.call.name)),
+        }
+    }
+}
+
+/// One client's watch.
+pub struct Watch {
+    stream: Box<Stream>,
+    resource: ResourceRef,
+    /// The verdict that ends it, whenever it comes.
+    ending: BoxFuture<'static, Verdict>,
+}
+
+struct Stream {
+    watcher: Watcher,
+    /// Objects up to this revision are those that it begins with.
+    began: Revision,
+    caller: Caller,
+    call: Call,
+    /// What has been read and waits for its ruling.
+    held: VecDeque<Event>,
+}
+
+impl Watch {
+    /// Returns the kind of the watched objects, as the client sees them.
+    #[must_use]
+    pub fn served(&self) -> &Served {
+        self.stream.watcher.served()
+    }
+
+    /// Waits for the next events and returns them, never an empty list. Returns `None` when the watch has ended.
+    pub async fn next(&mut self) -> Result<Option<Vec<Event>>, Error> {
+        let verdict = tokio::select! {
+            biased;
+            verdict = &mut self.ending => verdict,
+            next = self.stream.next() => match next? {
+                Ok(events) => return Ok(events),
+                Err(verdict) => verdict,
+            },
+        };
+        self.ending = std::future::ready(verdict).boxed();
+        match verdict {
+            Verdict::Answer(_) => Err(error_of(verdict, &self.resource, "")),
+            Verdict::Lose(_) | Verdict::Older(_) => Ok(None),
+        }
+    }
+}
+
+impl Stream {
+    /// Returns the next events, or the verdict on the first of them.
+    async fn next(&mut self) -> Result<Result<Option<Vec<Event>>, Verdict>, Error> {
+        if self.held.is_empty() {
+            match self.watcher.next().await? {
+                Some(events) if taps::is_tapped(&self.caller, &self.call.agent) => self.held = events.into(),
+                events => return Ok(Ok(events)),
+            }
+        }
+        if let Some(Event::Object { fate, value, revision }) = self.held.front() {
+            let object = decode(self.watcher.served(), value, *revision)?;
+            let stage = if *revision <= self.began { Stage::Initial } else { Stage::Event };
+            let objects = vec![Sighting { gone: *fate == Fate::Deleted, ..whole(&object) }];
+            if let Some(verdict) = Box::pin(taps::ask(Step { objects, ..step(&self.call, stage) })).await {
+                return Ok(Err(verdict));
+            }
+        }
+        Ok(Ok(self.held.pop_front().map(|event| vec![event])))
+    }
+}
+
+fn call(caller: &Caller, agent: &str, verb: Verb, resource: &ResourceRef) -> Call {
+    let info = resource.kind.info();
+    Call {
+        id: taps::number(),
+        user: caller.user().to_owned(),
+        groups: caller.groups().to_vec(),
+        agent: agent.to_owned(),
+        verb: verb.as_str().to_owned(),
+        group: info.group.to_owned(),
+        kind: info.kind.to_owned(),
+        plural: info.plural.to_owned(),
+        subresource: resource.subresource.as_str().to_owned(),
+        namespace: resource.namespace.clone(),
+        name: resource.name.clone(),
+        ..Call::default()
+    }
+}
+
+fn step(call: &Call, stage: Stage) -> Step {
+    Step { call: Some(call.clone()), stage: stage.into(), ..Step::default() }
+}
+
+/// Returns the error of a verdict, in the words of a real apiserver.
+fn error_of(verdict: Verdict, resource: &ResourceRef, name: &str) -> Error {
+    match verdict {
+        Verdict::Answer(409) => Error::modified(resource.kind, name),
+        Verdict::Answer(410) => Error::expired_list(),
+        Verdict::Answer(429) => Error::too_many_requests("Too many requests, please try again later."),
+        Verdict::Answer(503) => Error::unavailable("the server is currently unable to handle the request"),
+        Verdict::Answer(504) => {
+            Error::timeout("Timeout: request did not complete within requested timeout - context deadline exceeded")
+        }
+        Verdict::Answer(_) => Error::internal("etcdserver: request timed out"),
+        Verdict::Lose(_) | Verdict::Older(_) => Error::timeout(LOST),
+    }
+}
+
+impl Says<'_> {
+    fn tell(self, resource: &ResourceRef, call: &mut Call) {
+        match self {
+            Self::Nothing => {}
+            Self::Query(query) => {
+                (call.labels, call.fields) = (query.labels.clone(), query.fields.clone());
+                call.version.clone_from(&query.version);
+            }
+            Self::Patch(bytes) => call.body = bytes.to_vec().into(),
+            // One that cannot be read is refused later. A binding or a scale is no object of this kind.
+            Self::Object(body) => {
+                if let Ok(decoded) = body.clone().object(resource, FieldValidation::Ignore) {
+                    let sent = whole(&decoded.object);
+                    call.body = sent.json;
+                    if call.name.is_empty() {
+                        call.name = sent.name;
+                    }
+                }
+            }
+        }
+    }
+}
+
+fn sighting(object: &Object) -> Sighting {
+    let meta = object.meta();
+    let (namespace, name, uid) = (meta.namespace.clone(), meta.name.clone(), meta.uid.clone());
+    Sighting { namespace, name, uid, revision: meta.resource_version.parse().unwrap_or(0), ..Sighting::default() }
+}
+
+fn whole(object: &Object) -> Sighting {
+    Sighting { json: object.to_json().to_string().into_bytes().into(), ..sighting(object) }
+}
+
+impl Answer for () {
+    fn tell(&self, _: &mut Step) {}
+}
+
+impl Answer for Watcher {
+    fn tell(&self, step: &mut Step) {
+        step.revision = self.position();
+    }
+}
+
+impl Answer for Any {
+    fn tell(&self, step: &mut Step) {
+        // A scale or a token is no object.
+        step.objects.extend(Object::from_any(self).ok().as_ref().map(whole));
+    }
+}
+
+impl Answer for Reply {
+    fn tell(&self, step: &mut Step) {
+        self.object.tell(step);
+        step.objects.iter_mut().for_each(|object| object.gone = self.deleted);
+        step.code = if self.created { 201 } else { 200 };
+    }
+}
+
+impl Answer for Listing {
+    fn tell(&self, step: &mut Step) {
+        let objects = self.entries.iter().filter_map(|entry| decode_stored(&self.served, entry).ok());
+        (step.objects, step.revision) = (objects.map(|object| sighting(&object)).collect(), self.revision);
+    }
+}
+
+impl Answer for Vec<Object> {
+    fn tell(&self, step: &mut Step) {
+        step.objects = self.iter().map(sighting).collect();
+    }
+}
