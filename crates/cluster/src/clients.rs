@@ -5,16 +5,17 @@ use std::fmt;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::process::CommandExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 
 use anyhow::{Context, ensure};
 use rustix::process::Signal;
-use squall_client::Kubeconfig;
+use squall_client::{ClusterEntry, Kubeconfig};
 
 use crate::cluster::Cluster;
 use crate::files::write_private;
 use crate::links::End;
+use crate::pki::{Authority, Subject};
 use crate::process::{ProcessId, ProcessState};
 use crate::programs::nothing;
 
@@ -43,6 +44,20 @@ pub struct ClientCommand {
     pub log: String,
 }
 
+impl ClientCommand {
+    /// Returns the group that its program alone is in, unless that acts as a service account.
+    #[must_use]
+    pub fn group(&self) -> String {
+        format!("squall:command:{}", self.log)
+    }
+
+    /// Kubernetes' own programs take their kubeconfig from a flag alone: there, `$KUBECONFIG` stands for it.
+    fn arguments(&self, kubeconfig: &Path) -> Vec<String> {
+        let filled = |word: &String| word.replace("$KUBECONFIG", &kubeconfig.to_string_lossy());
+        if self.program.is_some() { self.words.iter().map(filled).collect() } else { self.words.clone() }
+    }
+}
+
 /// A service account, with a token.
 #[derive(Clone)]
 pub struct Account {
@@ -60,13 +75,53 @@ impl fmt::Debug for Account {
     }
 }
 
+/// A program that apiservers can tell from all others.
+#[derive(Debug, Clone)]
+pub struct Guest {
+    /// Its user.
+    pub user: String,
+    /// The group that gives it its rights, and one that it alone is in.
+    pub groups: [String; 2],
+    /// The namespace of its kubeconfig.
+    pub namespace: String,
+    /// Variables that it gets besides ours.
+    pub environment: Vec<(String, String)>,
+}
+
 impl Cluster {
     /// Starts a command, which finds the cluster by `KUBECONFIG`.
     pub fn start_client(&self, command: &ClientCommand) -> anyhow::Result<ClientProcess> {
         let kubeconfig = match &command.account {
             Some(account) => self.account_kubeconfig(command.slot, account)?,
+            None if command.program.is_some() && Authority::has_key(&self.folder.pki()) => {
+                let ([user, namespace], environment) = (["admin", "default"].map(str::to_owned), Vec::new());
+                let groups = ["system:masters".to_owned(), command.group()];
+                return self.start_guest(command, &Guest { user, groups, namespace, environment });
+            }
             None => self.client_kubeconfig(command.slot)?,
         };
+        self.spawn_client(command, &kubeconfig, &[])
+    }
+
+    /// Starts a command with a certificate of its own. Its `account` is not looked at.
+    pub fn start_guest(&self, command: &ClientCommand, guest: &Guest) -> anyhow::Result<ClientProcess> {
+        let Guest { user, groups: [group, own], namespace, .. } = guest;
+        let subject = Subject { user, group, addresses: &[], server_name: None };
+        let (certificate, key) = Authority::open(&self.folder.pki())?.issue_with_group(&subject, own)?;
+        let (certificate, key, namespace) = (certificate.into_bytes(), key.into_bytes(), namespace.clone());
+        let config = self.client_config(command.slot)?;
+        let entry = ClusterEntry { certificate, key, namespace, ..config.current()? };
+        let path = self.folder().join(format!("run/{}.kubeconfig", command.log));
+        write_private(&path, config.for_user(&entry)?.to_text().as_bytes())?;
+        self.spawn_client(command, &path, &guest.environment)
+    }
+
+    fn spawn_client(
+        &self,
+        command: &ClientCommand,
+        kubeconfig: &Path,
+        environment: &[(String, String)],
+    ) -> anyhow::Result<ClientProcess> {
         let output = self.folder().join("logs").join(&command.log);
         let log = File::options().create(true).append(true).open(&output);
         let log = log.with_context(|| format!("opening {}", output.display()))?;
@@ -75,7 +130,8 @@ impl Cluster {
             None => self.launcher.programs.command("ctl")?,
         };
         let child = program
-            .args(&command.words)
+            .args(command.arguments(kubeconfig))
+            .envs(environment.iter().cloned())
             .current_dir(&command.folder)
             .env("KUBECONFIG", kubeconfig)
             // One process group with all processes that it starts itself.

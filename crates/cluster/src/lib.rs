@@ -37,7 +37,7 @@ mod snapshots;
 mod standing;
 mod usage;
 
-pub use clients::{Account, ClientCommand, ClientProcess};
+pub use clients::{Account, ClientCommand, ClientProcess, Guest};
 pub use cluster::Cluster;
 pub use command::LOSSES;
 pub use creation::check_images;

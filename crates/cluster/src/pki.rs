@@ -72,7 +72,18 @@ impl Authority {
 
     /// Issues a certificate. Returns it and its key (PEM).
     pub fn issue(&self, subject: &Subject<'_>) -> anyhow::Result<(String, String)> {
+        self.sign(params(subject.user, subject.group)?, subject)
+    }
+
+    /// Issues a certificate whose subject is in a second group.
+    pub fn issue_with_group(&self, subject: &Subject<'_>, group: &str) -> anyhow::Result<(String, String)> {
         let mut params = params(subject.user, subject.group)?;
+        // The same attribute as the first group, by its number: a name has each only once.
+        params.distinguished_name.push(DnType::CustomDnType(vec![2, 5, 4, 10]), group);
+        self.sign(params, subject)
+    }
+
+    fn sign(&self, mut params: CertificateParams, subject: &Subject<'_>) -> anyhow::Result<(String, String)> {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ClientAuth];
         if !subject.addresses.is_empty() {
