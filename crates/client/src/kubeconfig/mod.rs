@@ -164,6 +164,7 @@ impl Kubeconfig {
     #[must_use]
     pub fn of(entry: &ClusterEntry) -> Self {
         let user = format!("{}@{}", entry.user, entry.name);
+        let extension = serde_json::json!({"endpoints": entry.endpoints});
         let cluster = ClusterFields {
             server: entry.endpoints.first().cloned().unwrap_or_default(),
             tls_server_name: String::new(),
@@ -171,7 +172,7 @@ impl Kubeconfig {
             certificate_authority: String::new(),
             insecure_skip_tls_verify: false,
             proxy_url: String::new(),
-            extensions: vec![NamedExtension { name: ENDPOINTS.to_owned(), extension: entry.endpoints.clone().into() }],
+            extensions: vec![NamedExtension { name: ENDPOINTS.to_owned(), extension }],
         };
         let context = ContextFields {
             cluster: entry.name.clone(),
@@ -331,7 +332,9 @@ impl Kubeconfig {
             return Err(missing("certificate authority for the cluster", &context.cluster));
         }
         let listed = cluster.extensions.iter().find(|extension| extension.name == ENDPOINTS);
-        let listed = listed.and_then(|extension| serde_json::from_value(extension.extension.clone()).ok());
+        // Earlier releases wrote the bare list, which clients in Java refuse.
+        let listed = listed.map(|named| named.extension.get("endpoints").unwrap_or(&named.extension));
+        let listed = listed.and_then(|endpoints| serde_json::from_value(endpoints.clone()).ok());
         Ok(ClusterEntry {
             name: context.cluster.clone(),
             endpoints: listed.unwrap_or_else(|| vec![cluster.server.clone()]),
@@ -417,6 +420,10 @@ mod tests {
                 serde_json::from_value(squall_api::manifest::parse(&config.to_text()).unwrap()).unwrap();
             assert_eq!(read.current().unwrap(), entry, "this program knows every apiserver");
             assert_eq!(read.server().unwrap(), server);
+            let mut earlier = read.clone();
+            let extension = &mut earlier.clusters[0].cluster.extensions[0].extension;
+            *extension = extension["endpoints"].take();
+            assert_eq!(earlier.current().unwrap(), entry, "earlier releases wrote the bare list");
             let robot = ClusterEntry { user: "robot".to_owned(), ..entry.clone() };
             let text = read.for_user(&robot).unwrap().to_text();
             assert_eq!(text, config.to_text().replace("admin@", "robot@"), "another user reaches it in the same way");
