@@ -285,8 +285,12 @@ async fn a_file_names_the_new_controller_and_its_labels() {
     assert_eq!(done.code, 0, "{done:?}");
     // It has the size in its file, or else the old one's size.
     case.has("the new one alone", &[("kubia-v2", 3)]).await;
-    let left = lab.client.list(&squall_client::ResourceRef::collection(Kind::Pod, "file"), "app=kubia", "", "").await;
-    assert!(left.unwrap().1.is_empty());
+    let gone = wait_for("the old pods to go", || async {
+        let pods = squall_client::ResourceRef::collection(Kind::Pod, "file");
+        let left = lab.client.list(&pods, "app=kubia", "", "").await.map_err(|error| error.to_string())?.1;
+        if left.is_empty() { Ok(()) } else { Err(format!("{} are left", left.len())) }
+    });
+    gone.await.unwrap();
     case.controllers().delete("kubia-v2", DeleteParams::default()).await.unwrap();
 }
 

@@ -1,7 +1,7 @@
 //! Before the first pod moves: prepares the new controller, and labels the old pods to tell them from the new ones.
 
 use squall_api::Kind;
-use squall_api::core::v1::{Container, ReplicationController};
+use squall_api::core::v1::{Container, Pod, ReplicationController};
 use squall_api::decode::{self, FieldValidation};
 
 use super::NEXT;
@@ -175,8 +175,12 @@ async fn point_to_next(
         .await?;
     steps.passed("template");
     for pod in controllers.pods_of(&old).await? {
-        controllers.change_pod(pod, |pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()))).await?;
-        steps.passed("pod");
+        let label = |pod: &mut Pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()));
+        match controllers.change_pod(pod, label).await {
+            // A pod of a controller that was deleted a moment ago has the same labels, and goes meanwhile.
+            Err(error) if error.is_not_found() => {}
+            labelled => labelled.map(|_| steps.passed("pod"))?,
+        }
     }
     let old = controllers
         .change(old, |controller| drop(controller.spec.selector.insert(key.to_owned(), value.to_owned())))
