@@ -51,11 +51,17 @@ impl ClientCommand {
         format!("squall:command:{}", self.log)
     }
 
-    /// Kubernetes' own programs take their kubeconfig from a flag alone: there, `$KUBECONFIG` stands for it.
     fn arguments(&self, kubeconfig: &Path) -> Vec<String> {
-        let filled = |word: &String| word.replace("$KUBECONFIG", &kubeconfig.to_string_lossy());
-        if self.program.is_some() { self.words.iter().map(filled).collect() } else { self.words.clone() }
+        match self.program {
+            Some(_) => self.words.iter().map(|word| filled(word, kubeconfig)).collect(),
+            None => self.words.clone(),
+        }
     }
+}
+
+/// Some programs take their kubeconfig from a flag or a variable of their own: there, `$KUBECONFIG` stands for it.
+fn filled(text: &str, kubeconfig: &Path) -> String {
+    text.replace("$KUBECONFIG", &kubeconfig.to_string_lossy())
 }
 
 /// A service account, with a token.
@@ -131,9 +137,13 @@ impl Cluster {
         };
         let child = program
             .args(command.arguments(kubeconfig))
-            .envs(environment.iter().cloned())
+            .envs(environment.iter().map(|(name, value)| (name, filled(value, kubeconfig))))
             .current_dir(&command.folder)
             .env("KUBECONFIG", kubeconfig)
+            // In a pod, some programs would take that pod's cluster instead.
+            .env_remove("KUBERNETES_SERVICE_HOST")
+            // Clients in Java take every key for one of RSA.
+            .env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC")
             // One process group with all processes that it starts itself.
             .process_group(0)
             .stdin(nothing()?)

@@ -1,7 +1,7 @@
 //! The acts of users, as the forms of the page say them.
 
 use serde::Deserialize;
-use squall_lab::faults::Fault;
+use squall_lab::faults::{Fault, Row};
 
 /// The longest command line.
 const LONGEST: usize = 4 << 10;
@@ -91,6 +91,11 @@ impl Form {
     }
 }
 
+/// Returns the faults that a page offers: all but those at the API, which need more words than a victim.
+pub fn offered() -> impl Iterator<Item = Row> {
+    squall_lab::faults::all().into_iter().filter(|row| row.word != "api")
+}
+
 /// Splits a command line as a shell does. No shell ever sees it.
 pub fn command(line: &str) -> Result<Act, String> {
     let line = line.trim();
@@ -114,7 +119,7 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.act()
         };
-        for row in squall_lab::faults::all() {
+        for row in offered() {
             let victim = if row.word == "hold" { "controller-leader" } else { "raft-leader" };
             assert!(
                 matches!(inject(&row.word, victim), Ok(Act::Inject(..))),

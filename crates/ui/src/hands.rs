@@ -187,6 +187,7 @@ impl<'a> Hands<'a> {
     }
 
     async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<String> {
+        ensure!(!fault.is_attended(), "type this fault as a command: fault {} --help", fault.name());
         // The client to cut off needs a kubeconfig that leads over the links.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = Commands::default();

@@ -16,7 +16,7 @@ const FIRST: [(&str, &str); 3] = [
 
 /// Every command, by what it is for.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("The lab", &["demo", "test", "envtest", "ui", "watch", "chaos", "fault", "soak", "bench"]),
+    ("The lab", &["demo", "test", "explore", "envtest", "ui", "watch", "chaos", "fault", "soak", "bench"]),
     ("The cluster", &["cluster", "snapshot"]),
     (
         "Read objects",

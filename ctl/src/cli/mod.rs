@@ -70,7 +70,7 @@ pub use rollout::{
 pub use service::{CreateServiceArgs, CreateServiceCommand};
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
-pub use test::{EnvtestArgs, FailOn, TestArgs, TestOutput};
+pub use test::{EnvtestArgs, ExploreArgs, FailOn, TestArgs, TestOutput};
 pub use top::{TopCommand, TopNodeArgs, TopPodArgs, Used};
 pub use ui::{UiArgs, WatchArgs};
 pub use write::{
@@ -138,6 +138,18 @@ pub enum Command {
         ],
     ))]
     Test(TestArgs),
+    /// Try each write of a controller as a crash point, and each view as stale
+    #[command(after_help = examples_below(
+        "The controller is any program that reads KUBECONFIG. It runs without faults first, and then once for each plan, on \
+         clusters of its own. Exit code 0: no rule is broken; 1: one is; 2: wrong usage; 4: no fault struck.",
+        &[
+            "explore ./my-operator",
+            "explore ./my-operator -f crd.yaml -f box.yaml --then 'scale box one --replicas=5'",
+            "explore --time 5m --junit explore.xml -- bin/manager --metrics-bind-address=0",
+            "explore ./my-operator --new              write a file to grow from",
+        ],
+    ))]
+    Explore(Box<ExploreArgs>),
     /// Take the place of envtest's programs in a controller's test suite
     #[command(after_help = examples_below(
         "Fills a folder with \"etcd\", \"kube-apiserver\" and \"kubectl\", and prints the line that has the suite find them. \

@@ -1,5 +1,7 @@
 //! `squall fault`: injects faults into a cluster by hand.
 
+use std::time::Duration;
+
 use squall_cluster::{Cluster, Lifetime, own_name};
 use squall_lab::faults::by_hand::{self, Healed, Injected};
 use squall_lab::faults::{Commands, Fault, Scene};
@@ -9,7 +11,7 @@ use crate::cli::{ByHand, DirArgs, FaultCommand, FaultFlags, FaultListArgs, HealA
 use crate::context::cluster_folder;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
-use crate::output::{line, print_cells};
+use crate::output::{line, line_error, print_cells};
 
 /// Runs a command.
 pub async fn run(command: FaultCommand) -> Result<(), Failure> {
@@ -30,6 +32,7 @@ fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
 }
 
 async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
+    fault.check().map_err(|problem| Failure::usage("fault", &problem))?;
     let cluster = open(&flags.dir)?;
     let before = by_hand::in_force(&cluster).await;
     let name = flags.name.unwrap_or_else(|| by_hand::unused_name(&cluster, fault, &before));
@@ -39,21 +42,20 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     }
     let (client, commands, cluster) = (cluster.client()?, Commands::default(), Mutex::new(cluster));
     let scene = Scene { cluster: &cluster, client: &client, commands: &commands, slot: 0 };
-    let active = fault.inject(&name, &scene).await?;
+    let mut active = fault.inject(&name, &scene).await?;
     line(&format!("{name}: {fault}"));
+    if flags.lasting.is_none() && !fault.is_attended() {
+        return Ok(by_hand::remember(&*cluster.lock().await, &name, &before).await?);
+    }
+    let mut interruption = Interruption::listen()?;
     if flags.lasting.is_none() {
-        by_hand::remember(&*cluster.lock().await, &name, &before).await?;
+        line_error("it is in force until you press Ctrl-C");
     }
-    if let Some(time) = flags.lasting {
-        let mut interruption = Interruption::listen()?;
-        // An interruption heals the fault early.
-        tokio::select! {
-            () = tokio::time::sleep(time) => {}
-            _ = interruption.wait() => {}
-        }
-        let receipt = active.heal(&scene).await?;
-        line(&format!("{name} healed: {}", receipt.text));
-    }
+    // An interruption heals the fault early.
+    let end = async { drop(tokio::time::timeout(flags.lasting.unwrap_or(Duration::MAX), interruption.wait()).await) };
+    active.during(&scene, end).await;
+    let receipt = active.heal(&scene).await?;
+    line(&format!("{name} healed: {}", receipt.text));
     Ok(())
 }
 

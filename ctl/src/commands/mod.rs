@@ -17,6 +17,7 @@ mod edit;
 mod envtest;
 mod events;
 mod explain;
+mod explore;
 mod expose;
 mod fault;
 mod get;
@@ -60,6 +61,7 @@ pub async fn run(cli: Cli) -> Result<(), Failure> {
         Command::Fault(command) => fault::run(command).await,
         Command::Soak(args) => soak::run(args).await,
         Command::Test(args) => test::run(args).await,
+        Command::Explore(args) => explore::run(global, *args).await,
         Command::Envtest(args) => envtest::run(&args),
         Command::Demo(args) => demo::run(args).await,
         Command::Ui(args) => ui::run(args).await,

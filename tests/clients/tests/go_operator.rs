@@ -1,10 +1,11 @@
 //! Tests an operator in Go, written with controller-runtime (`tests/go`), with the rights of its manifest alone and through
-//! the death of the leader. A machine without Go skips it, unless `CI` is set.
+//! the death of the leader, and under `squall explore`. A machine without Go skips it, unless `CI` is set.
 
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test ends where it fails, and says what it skips")]
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::sync::LazyLock;
 
 use kube::config::Kubeconfig;
 use serde_json::Value;
@@ -13,7 +14,9 @@ use squall_tests::{Ctl, Lab, Rest, wait_for};
 const SITES: &str = "/apis/go.example.com/v1/namespaces/default/websites";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/default/deployments/shop";
 
-/// Builds the operator, unless Go is missing.
+/// The operator, unless Go is missing.
+static BUILT: LazyLock<Option<PathBuf>> = LazyLock::new(built);
+
 fn built() -> Option<PathBuf> {
     if Command::new("go").arg("version").stdout(Stdio::null()).status().is_err() {
         assert!(std::env::var_os("CI").is_none(), "go is missing");
@@ -85,7 +88,7 @@ impl Operator {
 
 #[tokio::test]
 async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_the_leader() {
-    let Some(program) = built() else { return };
+    let Some(program) = &*BUILT else { return };
     let mut lab = Lab::of(3, 2, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
     let survivor = (leader.index + 1) % 3;
@@ -95,7 +98,7 @@ async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_t
     std::fs::copy(install, folder.join("install.yaml")).unwrap();
     ctl.succeed("apply -f install.yaml").await.unwrap();
     ctl.succeed("wait --for=condition=Established crd/websites.go.example.com").await.unwrap();
-    let mut operator = Operator::start(&program, &lab, &ctl, survivor).await;
+    let mut operator = Operator::start(program, &lab, &ctl, survivor).await;
 
     let site = |replicas: u64| {
         serde_json::json!({"apiVersion": "go.example.com/v1", "kind": "Website", "metadata": {"name": "shop"},
@@ -128,4 +131,37 @@ async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_t
     });
     gone.await.unwrap();
     assert!(operator.process.try_wait().unwrap().is_none(), "it still runs: {}", operator.said());
+}
+
+#[tokio::test]
+async fn an_operator_in_go_that_drops_errors_or_outlives_its_lease_is_found_out() {
+    let Some(program) = &*BUILT else { return };
+    let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("explore-go");
+    std::fs::create_dir_all(&folder).unwrap();
+    let install = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go/operator/install.yaml");
+    std::fs::copy(install, folder.join("install.yaml")).unwrap();
+    let site = "{apiVersion: go.example.com/v1, kind: Website, metadata: {name: shop}, spec: {replicas: 1}}";
+    std::fs::write(folder.join("site.yaml"), site).unwrap();
+    let ctl = Ctl::in_folder(&folder).unwrap();
+    let rules = async |mistakes: &[&str]| {
+        let mut command = tokio::process::Command::new(ctl.program());
+        command.arg("explore").arg(program).args(mistakes).current_dir(&folder);
+        command.args([
+            "--service-account=go-operator",
+            "-ojson",
+            "--plan=1 rival",
+            "--plan=2 500 PUT websites shop #1",
+        ]);
+        let output = command.output().await.unwrap();
+        let report: Value = serde_json::from_slice(&output.stdout).unwrap_or_default();
+        let said = |tried: &Value| {
+            format!("{} {}", tried["outcome"], tried["text"]).split(':').next().unwrap().replace('"', "")
+        };
+        assert!(report["tried"].is_array(), "{output:?}");
+        let mut all: Vec<String> = report["tried"].as_array().unwrap().iter().map(said).collect();
+        all.sort();
+        all
+    };
+    let (mistaken, mended) = tokio::join!(rules(&["drops-errors", "outlives-its-lease"]), rules(&[]));
+    assert_eq!([mistaken, mended], [["fail lease", "fail same-end"], ["pass ", "pass "]]);
 }

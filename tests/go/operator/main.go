@@ -1,10 +1,14 @@
 // An operator as most of them are written, with controller-runtime: it elects a leader, gives each Website a Deployment
 // and a finalizer, and reports the generation that it has seen. `tests/clients/tests/go_operator.rs` runs it.
+//
+// An argument makes it commit a classic mistake, which `squall explore` has to find: `drops-errors` never tries again, and
+// `outlives-its-lease` goes on when it has lost the election.
 package main
 
 import (
 	"context"
 	"os"
+	"slices"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -26,7 +30,19 @@ type reconciler struct {
 	client.Client
 }
 
+func commits(mistake string) bool {
+	return slices.Contains(os.Args[1:], mistake)
+}
+
 func (r *reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+	result, err := r.reconcile(ctx, request)
+	if commits("drops-errors") {
+		return result, nil
+	}
+	return result, err
+}
+
+func (r *reconciler) reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	site := &unstructured.Unstructured{}
 	site.SetGroupVersionKind(website)
 	if err := r.Get(ctx, request.NamespacedName, site); err != nil {
@@ -73,14 +89,24 @@ func (r *reconciler) deploy(ctx context.Context, site *unstructured.Unstructured
 	return err
 }
 
-func run() error {
-	ctrl.SetLogger(zap.New())
-	manager, err := ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
-		LeaderElection:          true,
+func newManager(isElected bool) (ctrl.Manager, error) {
+	return ctrl.NewManager(ctrl.GetConfigOrDie(), ctrl.Options{
+		LeaderElection:          isElected,
 		LeaderElectionID:        "website-operator",
 		LeaderElectionNamespace: "default",
 		Metrics:                 server.Options{BindAddress: "0"},
 	})
+}
+
+func run() error {
+	ctrl.SetLogger(zap.New())
+	manager, err := newManager(true)
+	if err == nil && commits("outlives-its-lease") {
+		elected := manager
+		go func() { ctrl.Log.Error(elected.Start(context.Background()), "the election is lost") }()
+		<-elected.Elected()
+		manager, err = newManager(false)
+	}
 	if err != nil {
 		return err
 	}

@@ -1,11 +1,13 @@
-//! Tests what users write: scenarios that show an outage, and the reason that the verdict gives.
+//! Tests what users write: scenarios that show an outage, and the reason that the verdict gives; and faults at the API.
 
 #![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
 
 use std::time::Instant;
 
-use serde_json::Value;
-use squall_tests::{Ctl, Output};
+use serde_json::{Value, json};
+use squall_cluster::{Cluster, Lifetime};
+use squall_lab::faults::{Commands, Fault, Scene};
+use squall_tests::{Ctl, Lab, Output, Rest};
 use tempfile::TempDir;
 
 use crate::ALONE;
@@ -238,4 +240,76 @@ async fn an_example_runs_as_a_file_from_another_folder() {
     let example = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/chaos/late-endpoints.yaml");
     let output = ctl.run(&format!("chaos run {example}")).await.unwrap();
     assert_eq!(output.code, 0, "{}\n{}", output.stdout, output.stderr);
+}
+
+/// A cluster whose admin meets faults at the API, about config maps.
+struct Tapped {
+    lab: Lab,
+    cluster: tokio::sync::Mutex<Cluster>,
+    commands: Commands,
+}
+
+const MAPS: &str = "/api/v1/namespaces/default/configmaps";
+
+impl Tapped {
+    /// Does something under a fault, and returns that with whether the fault took effect.
+    async fn under<T>(&self, mut fault: Value, work: impl Future<Output = T>) -> (T, bool) {
+        (fault["user"], fault["kind"]) = ("admin".into(), "ConfigMap".into());
+        let fault: Fault = serde_json::from_value(json!({"api": fault})).unwrap();
+        let scene = Scene { cluster: &self.cluster, client: &self.lab.client, commands: &self.commands, slot: 0 };
+        let (mut active, mut result) = (fault.inject("api", &scene).await.unwrap(), None);
+        active.during(&scene, async { result = Some(work.await) }).await;
+        (result.unwrap(), active.heal(&scene).await.unwrap().bit)
+    }
+
+    /// Creates a config map at one apiserver. Returns the status, or 0 without an answer.
+    async fn create(&self, member: usize, name: &str) -> u16 {
+        let (rest, map) = (Rest::of_member(&self.lab, member).unwrap(), json!({"metadata": {"name": name}}));
+        rest.send("POST", MAPS, "application/json", &map).await.map_or(0, |(code, _)| code)
+    }
+
+    async fn text(&self, query: &str) -> String {
+        Rest::of(&self.lab).unwrap().text(&format!("{MAPS}{query}")).await.unwrap()
+    }
+}
+
+#[tokio::test]
+async fn a_client_meets_at_the_api_what_its_fault_says() {
+    let lab = Lab::of(3, 1, 0).await.unwrap();
+    let cluster = Cluster::open(lab.cluster.folder(), Lifetime::Detached).unwrap().into();
+    let tapped = Tapped { lab, cluster, commands: Commands::default() };
+    for (name, fault, second, is_done) in [
+        ("busy", json!({"answer": 429, "write": 2}), 429, false),
+        ("broken", json!({"answer": 500, "request": "POST configmaps #2"}), 500, false),
+        ("late", json!({"answer": 504, "name": "late-1"}), 504, true),
+        ("lost", json!({"loseAnswer": true, "write": 2}), 0, true),
+        ("slow", json!({"delay": "50ms"}), 201, true),
+    ] {
+        // Each write goes to another apiserver.
+        let writes = async {
+            let mut codes = Vec::new();
+            for member in 0..3 {
+                codes.push(tapped.create(member, &format!("{name}-{member}")).await);
+            }
+            codes
+        };
+        assert_eq!(tapped.under(fault, writes).await, (vec![201, second, 201], true), "{name}");
+        assert_eq!(tapped.text("").await.contains(&format!("{name}-1")), is_done, "{name}");
+    }
+    let lists =
+        async { [tapped.text("?resourceVersion=0").await, tapped.text("").await].map(|it| it.contains("slow-2")) };
+    assert_eq!(tapped.under(json!({"older": 20}), lists).await, ([false, true], true));
+    assert_eq!(tapped.under(json!({"answer": 409}), tapped.create(0, "new")).await, (201, false));
+
+    let (_, list) = Rest::of(&tapped.lab).unwrap().send("GET", MAPS, "", &Value::Null).await.unwrap();
+    let watch = format!("?watch=1&resourceVersion={}", list["metadata"]["resourceVersion"].as_str().unwrap());
+    assert_eq!([tapped.create(0, "first").await, tapped.create(0, "second").await], [201; 2]);
+    for (how, is_expired) in [("expire", true), ("close", false)] {
+        let fault = json!({"watch": how, "request": "EVENT configmaps #2"});
+        let (shown, bit) = tapped.under(fault, tapped.text(&watch)).await;
+        assert_eq!(
+            [bit, shown.contains("first"), shown.contains("second"), shown.contains(":410")],
+            [true, true, false, is_expired]
+        );
+    }
 }

@@ -8,6 +8,7 @@ use anyhow::Context;
 use parking_lot::{Mutex, MutexGuard};
 use serde::{Deserialize, Serialize};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
+use squall_process::faults::taps::Askers;
 
 /// How long to wait for a command to exit, and how often to check.
 const PATIENCE: Duration = Duration::from_secs(5);
@@ -93,6 +94,18 @@ impl Commands {
     pub fn add(&self, name: &str, process: ClientProcess, again: Option<ClientCommand>) {
         let new = Running { process, again, ended_by_fault: false, end: None };
         self.running().insert(name.to_owned(), new);
+    }
+
+    /// Returns how the apiservers know a program.
+    pub(super) fn askers(&self, name: &str) -> Option<Askers> {
+        let running = self.running();
+        let command = running.get(name)?.again.as_ref()?;
+        Some(match &command.account {
+            Some(it) => {
+                Askers { user: format!("system:serviceaccount:{}:{}", it.namespace, it.name), ..Askers::default() }
+            }
+            None => Askers { group: command.group(), ..Askers::default() },
+        })
     }
 
     /// Waits until a command has exited; kills it on timeout.

@@ -53,6 +53,12 @@ impl Kill {
     }
 }
 
+impl From<Target> for Kill {
+    fn from(victim: Target) -> Self {
+        Self { victim }
+    }
+}
+
 impl Display for Kill {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "kill {}", self.victim)

@@ -5,6 +5,7 @@ use std::fmt::Display;
 use fastrand::Rng;
 use squall_process::faults::{LinkFault, What};
 
+use super::api::Requests;
 use super::inside::InsideFault;
 use super::processes::{CommandSignal, Signal};
 use super::victim::{LinkEnd, Victim};
@@ -59,6 +60,8 @@ pub enum Injector<'a> {
     },
     /// Ask members to break themselves.
     Inside(InsideFault<'a>),
+    /// Rule on the requests of a client.
+    Api(&'a Requests),
 }
 
 /// A fault in force, in words.

@@ -2,7 +2,7 @@
 //! random runs, the guide's table and the shell completion all read that list.
 //!
 //! `kind` says what a fault has to provide. The injectors do the work: `processes` signals, `links` cuts and slows, `inside`
-//! asks a process to break itself. `harm` is what that does to the requests of services. `victim` names members, `scene` finds them at the moment of the fault, `commands` are
+//! asks a process to break itself, and `api` rules on single requests. `harm` is what that does to the requests of services. `victim` names members, `scene` finds them at the moment of the fault, `commands` are
 //! the processes that an arm started. `by_hand` is for a running cluster.
 
 pub mod by_hand;
@@ -15,6 +15,7 @@ mod processes;
 mod scene;
 mod victim;
 
+mod api;
 mod clock;
 mod cut;
 mod full_disk;
@@ -28,6 +29,7 @@ mod tear;
 mod terminate;
 
 use std::fmt::{self, Display};
+use std::time::Duration;
 
 use clap::Subcommand;
 use fastrand::Rng;
@@ -48,6 +50,9 @@ pub use victim::{LinkEnd, Target, Victim};
 
 use kind::Injector;
 
+/// How often a fault that needs it is attended to.
+const LOOK: Duration = Duration::from_millis(10);
+
 /// The victim of a fault is not running: another fault ended it, or it has not started yet.
 #[derive(Debug, thiserror::Error)]
 #[error("{0} is not running")]
@@ -63,6 +68,8 @@ pub enum Active {
     Links(inside::Injections),
     /// Members that break themselves: all of them have to.
     Inside(inside::Injections),
+    /// Requests that the lab rules on, for as long as this lives.
+    Api(Box<api::Tapped>),
 }
 
 /// A fault as the list has it.
@@ -150,6 +157,7 @@ faults! {
     FullDisk => full_disk,
     Clock => clock,
     Hold => hold,
+    Api => api,
 }
 
 /// The words of a type's name, in lower case.
@@ -178,8 +186,20 @@ impl Fault {
             Injector::Link { from: LinkEnd::Command(name), .. } | Injector::Link { to: LinkEnd::Command(name), .. } => {
                 Some(name)
             }
+            Injector::Api(api) => api.command(),
             Injector::Process(..) | Injector::Link { .. } | Injector::Inside { .. } => None,
         }
+    }
+
+    /// Says what is wrong with parameters that are right one by one.
+    pub fn check(&self) -> Result<(), String> {
+        if let Injector::Api(api) = self.injector() { api.deed().map(drop) } else { Ok(()) }
+    }
+
+    /// Whether it is in force only while [`Active::during`] runs.
+    #[must_use]
+    pub fn is_attended(&self) -> bool {
+        matches!(self.injector(), Injector::Api(_))
     }
 
     /// Whether it breaks links, which a cluster can be made without.
@@ -187,7 +207,7 @@ impl Fault {
     pub fn needs_links(&self) -> bool {
         match self.injector() {
             Injector::Link { .. } => true,
-            Injector::Process(..) | Injector::Command(..) | Injector::Inside(_) => false,
+            Injector::Process(..) | Injector::Command(..) | Injector::Inside(_) | Injector::Api(_) => false,
         }
     }
 
@@ -200,6 +220,7 @@ impl Fault {
             }
             Injector::Link { from, to, fault } => links::inject(from, to, &fault, name, scene).await.map(Active::Links),
             Injector::Inside(fault) => inside::inject(&fault, name, scene).await.map(Active::Inside),
+            Injector::Api(api) => api.inject(scene).await.map(Box::new).map(Active::Api),
         }
     }
 }
@@ -212,6 +233,17 @@ impl Active {
             Self::Process(signalled) => signalled.victims(),
             Self::Command(signalled) => signalled.victims(),
             Self::Links(injections) | Self::Inside(injections) => injections.victims(),
+            Self::Api(tapped) => tapped.victims(),
+        }
+    }
+
+    /// Keeps it in force until something else is over.
+    pub async fn during(&mut self, scene: &Scene<'_>, other: impl Future<Output = ()>) {
+        let Self::Api(tapped) = self else { return other.await };
+        let mut other = std::pin::pin!(other);
+        // Its work is never given up in the middle: a client that was killed has to start again.
+        while tokio::time::timeout(LOOK, &mut other).await.is_err() {
+            tapped.attend(scene).await;
         }
     }
 
@@ -220,7 +252,7 @@ impl Active {
     pub fn harm(&self) -> Harm {
         match self {
             Self::Process(signalled) => signalled.harm.clone(),
-            Self::Command(_) => Harm::ControlPlane,
+            Self::Command(_) | Self::Api(_) => Harm::ControlPlane,
             Self::Links(injections) | Self::Inside(injections) => injections.harm.clone(),
         }
     }
@@ -232,6 +264,7 @@ impl Active {
             Self::Command(signalled) => signalled.heal(scene).await,
             Self::Links(injections) => inside::heal(injections, scene, |bits| bits.contains(&true)).await,
             Self::Inside(injections) => inside::heal(injections, scene, |bits| !bits.contains(&false)).await,
+            Self::Api(tapped) => Ok(tapped.heal(scene).await),
         }
     }
 }

@@ -53,6 +53,7 @@ impl Known {
     }
 
     fn check_fault(&mut self, step: &mut FaultStep) -> Result<(), String> {
+        step.fault.check()?;
         if let Some(command) = step.fault.command() {
             self.check_command(command)?;
         }
@@ -108,6 +109,7 @@ impl Known {
             | Condition::Job(_)
             | Condition::Jobs(_)
             | Condition::Claim(_)
+            | Condition::Objects(_)
             | Condition::NewReplicaSet { .. }
             | Condition::OldReplicaSets { .. }
             | Condition::Controller { .. }

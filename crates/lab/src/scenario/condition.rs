@@ -12,8 +12,10 @@ use squall_api::kinds::{OneKind, is_pod_active, is_pod_ready};
 use squall_referee::history::World;
 
 use super::count::Count;
+use super::expression::ObjectsAre;
 use super::workload::{ClaimIs, JobIs, JobsOf, Rollout};
 use crate::faults::CommandState;
+use crate::objects::State;
 
 /// A condition that holds or does not.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,6 +58,8 @@ pub enum Condition {
     Jobs(JobsOf),
     /// A claim to a volume exists.
     Claim(ClaimIs),
+    /// Objects of any kind.
+    Objects(Box<ObjectsAre>),
     /// Pods that are not terminating.
     Pods {
         /// The image of the counted pods; `None` counts all.
@@ -125,6 +129,8 @@ const fn once() -> Count {
 pub struct Seen<'a> {
     /// The latest recorded state of the store.
     pub world: &'a World,
+    /// The objects of every kind, if the scenario asks for any and they have been read.
+    pub objects: Option<&'a State>,
     /// The arm's namespace.
     pub namespace: &'a str,
     /// The arm's background commands by name.
@@ -147,6 +153,7 @@ impl Condition {
             Self::Job(job) => job.holds(seen),
             Self::Jobs(jobs) => jobs.holds(seen),
             Self::Claim(claim) => claim.holds(seen),
+            Self::Objects(objects) => objects.holds(seen),
             Self::NewReplicaSet { deployment, image, replicas, available } => {
                 let (new, _) = seen.sets(deployment)?;
                 let new = new.ok_or_else(|| format!("deployment {deployment} has no new ReplicaSet"))?;
@@ -252,6 +259,7 @@ impl Condition {
             Self::Controller { name, .. } => vec![(Kind::ReplicationController, name.clone())],
             Self::All(conditions) => conditions.iter().flat_map(Self::subjects).collect(),
             Self::NoController(_)
+            | Self::Objects(_)
             | Self::Pods { .. }
             | Self::Endpoints { .. }
             | Self::Restarts { .. }
@@ -278,6 +286,7 @@ impl Condition {
             Self::OldReplicaSets { .. }
             | Self::NoController(_)
             | Self::Jobs(_)
+            | Self::Objects(_)
             | Self::Claim(_)
             | Self::Events { .. }
             | Self::Command { .. }
@@ -359,6 +368,7 @@ impl Display for Condition {
             Self::Job(job) => job.fmt(f),
             Self::Jobs(jobs) => jobs.fmt(f),
             Self::Claim(claim) => claim.fmt(f),
+            Self::Objects(objects) => objects.fmt(f),
             Self::NewReplicaSet { deployment, image, replicas, available } => {
                 write!(f, "the new ReplicaSet of {deployment} exists")?;
                 image.as_ref().map_or(Ok(()), |image| write!(f, ", with {image}"))?;

@@ -8,6 +8,7 @@ pub mod built_in;
 mod check;
 mod condition;
 mod count;
+mod expression;
 mod form;
 mod load;
 mod matrix;
@@ -29,6 +30,7 @@ use squall_referee::evidence::Floor;
 
 pub use condition::{Condition, Seen};
 pub use count::Count;
+pub use expression::{Expression, ObjectsAre};
 pub use load::{Load, Port};
 pub use prospect::Prospect;
 pub use step::{
@@ -141,9 +143,12 @@ impl Arm {
     /// The commands whose end it waits for, so that their end is no failure.
     #[must_use]
     pub fn ending_commands(&self) -> BTreeSet<String> {
-        let of_steps = self.steps.iter().flat_map(Step::conditions);
-        let all = of_steps.chain(self.expect.iter().map(|expectation| &expectation.condition));
-        all.flat_map(Condition::ending_commands).collect()
+        self.conditions().flat_map(Condition::ending_commands).collect()
+    }
+
+    /// The conditions of its steps and its expectations.
+    pub fn conditions(&self) -> impl Iterator<Item = &Condition> {
+        self.steps.iter().flat_map(Step::conditions).chain(self.expect.iter().map(|expected| &expected.condition))
     }
 }
 

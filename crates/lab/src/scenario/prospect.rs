@@ -54,6 +54,7 @@ impl Condition {
             }
             Self::Command { .. }
             | Self::Claim(_)
+            | Self::Objects(_)
             | Self::NoController(_)
             | Self::Pods { .. }
             | Self::Endpoints { .. }
@@ -68,6 +69,16 @@ impl Condition {
         match self {
             Self::FailedRequests(_) => true,
             Self::All(conditions) => conditions.iter().any(Self::is_about_lost_requests),
+            _ => false,
+        }
+    }
+
+    /// Whether it needs objects of every kind to be read.
+    #[must_use]
+    pub fn is_about_any_kind(&self) -> bool {
+        match self {
+            Self::Objects(_) => true,
+            Self::All(conditions) => conditions.iter().any(Self::is_about_any_kind),
             _ => false,
         }
     }
@@ -126,6 +137,7 @@ mod tests {
     fn what_cannot_come_to_hold_any_more_is_known_at_once() {
         let world = world();
         let seen = Seen {
+            objects: None,
             world: &world,
             namespace: "arm",
             commands: [("mine".to_owned(), CommandState::Ended)].into(),

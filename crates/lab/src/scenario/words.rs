@@ -15,6 +15,10 @@ pub fn serialize<S: Serializer>(words: &[String], serializer: S) -> Result<S::Ok
 
 /// A command line of words. Words with a zero byte, which no process can take, are left out.
 pub fn join(words: &[String]) -> String {
-    let quoted = words.iter().filter_map(|word| shlex::try_quote(word).ok());
+    let is_plain = |word: &str| word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:=,@%+".contains(&byte));
+    let quoted = words.iter().filter_map(|word| match !word.is_empty() && is_plain(word) {
+        true => Some(word.into()),
+        false => shlex::try_quote(word).ok(),
+    });
     quoted.collect::<Vec<_>>().join(" ")
 }

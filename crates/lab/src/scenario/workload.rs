@@ -353,6 +353,7 @@ mod tests {
 
     fn check(world: &World, condition: &Value) -> Result<(), String> {
         let seen = Seen {
+            objects: None,
             world,
             namespace: "arm",
             commands: BTreeMap::new(),

@@ -61,15 +61,18 @@ pub async fn begin(shared: &Arc<Shared>, step: &FaultStep) -> Option<(Active, Du
 pub async fn live(
     shared: Arc<Shared>,
     step: FaultStep,
-    (active, from): (Active, Duration),
+    (mut active, from): (Active, Duration),
     mut order: watch::Receiver<Order>,
 ) {
-    match &step.healing {
-        // If the sender is gone, the run is over too.
-        Healing::InTheEnd => drop(order.wait_for(|order| *order >= Order::Over).await),
-        Healing::After(time) => drop(sooner(&mut order, Order::Heal, tokio::time::sleep(*time)).await),
-        Healing::When(condition) => drop(sooner(&mut order, Order::Over, until(&shared, condition)).await),
-    }
+    let end = async {
+        match &step.healing {
+            // If the sender is gone, the run is over too.
+            Healing::InTheEnd => drop(order.wait_for(|order| *order >= Order::Over).await),
+            Healing::After(time) => drop(sooner(&mut order, Order::Heal, tokio::time::sleep(*time)).await),
+            Healing::When(condition) => drop(sooner(&mut order, Order::Over, until(&shared, condition)).await),
+        }
+    };
+    active.during(&shared.scene(), end).await;
     let (victims, harm) = (active.victims(), active.harm());
     let receipt = active.heal(&shared.scene()).await;
     let receipt = receipt.unwrap_or_else(|error| Receipt::failed(format!("could not be healed: {error:#}")));

@@ -9,6 +9,7 @@ use tokio::sync::watch;
 
 use super::state::Stage;
 use crate::faults::{Commands, Scene};
+use crate::objects::Objects;
 use crate::scenario::{Condition, Prospect, Seen};
 
 /// How often to check conditions that no event announces.
@@ -103,8 +104,13 @@ impl Shared {
         let Tally { by_version: answers, failed, .. } = self.stage.tally(&self.name);
         let (commands, gone) = (self.commands.states(), self.commands.gone());
         let (namespace, acknowledged) = (&self.namespace, self.stage.acknowledged());
+        let read = self.stage.objects.as_ref().map(Objects::read);
+        if let Some(failure) = read.as_ref().and_then(|read| read.failure.clone()) {
+            return Err(Unmet { seen: failure, prospect: Prospect::None });
+        }
+        let objects = read.as_ref().filter(|read| read.revision > 0).map(|read| &read.state);
         self.stage.witness.look(|world| {
-            let seen = Seen { world, namespace, commands, answers, failed, acknowledged, gone };
+            let seen = Seen { world, objects, namespace, commands, answers, failed, acknowledged, gone };
             condition.holds(&seen).map_err(|text| Unmet { seen: text, prospect: condition.prospect(&seen) })
         })
     }

@@ -17,7 +17,8 @@ use tokio::sync::Mutex as AsyncMutex;
 use super::meetings::Meetings;
 use super::record::Note;
 use super::view::{View, by_version};
-use crate::scenario::Scenario;
+use crate::objects::Objects;
+use crate::scenario::{Arm, Condition, Scenario};
 
 /// The receivers of what happens during a run.
 pub struct Audience {
@@ -40,6 +41,8 @@ pub struct Stage {
     /// A client that no fault affects.
     pub client: Client,
     pub witness: Witness,
+    /// The objects of every kind, if a condition asks for them.
+    pub objects: Option<Objects>,
     pub start: Instant,
     /// The folder of the files that commands use.
     pub folder: PathBuf,
@@ -70,7 +73,9 @@ impl Stage {
         acknowledged: Arc<AtomicU64>,
         audience: Audience,
     ) -> Self {
+        let mut conditions = scenario.arms.iter().flat_map(Arm::conditions);
         Self {
+            objects: conditions.any(Condition::is_about_any_kind).then(|| Objects::follow(client)),
             cluster: AsyncMutex::new(cluster),
             client: client.clone(),
             witness: recorder.witness(),

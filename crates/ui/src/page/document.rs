@@ -89,7 +89,7 @@ fn faults() -> Markup {
     html! {
         form.prompt method="post" action="do" {
             select id="inject" name="inject" aria-label="fault" {
-                @for fault in squall_lab::faults::all() { option value=(fault.word) title=(fault.effect) { (fault.word) } }
+                @for fault in crate::act::offered() { option value=(fault.word) title=(fault.effect) { (fault.word) } }
             }
             input id="of" name="of" type="text" value="raft-leader" list="victims" aria-label="victim" autocomplete="off";
             datalist id="victims" { @for victim in VICTIMS { option value=(victim) {} } }

@@ -1,0 +1,361 @@
+//! Compares the objects of two runs, apart from what differs between any two: generated names, uids, times, addresses, and
+//! whatever else the runs without faults do not agree on. Pure.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::fmt::{self, Display};
+
+use serde_json::Value;
+
+use super::trace::Trace;
+use crate::objects::{Change, State};
+use crate::tap::stem;
+
+/// Kinds that record how things came about, or whose objects are cut up in any way.
+const RECORDS: [&str; 5] =
+    ["ControllerRevision", "CustomResourceDefinition", "EndpointSlice", "IPAddress", "VolumeAttachment"];
+/// Kinds that stay on purpose when their user goes.
+pub const STAYING: [&str; 2] = ["PersistentVolumeClaim", "PersistentVolume"];
+/// Fields that say how things came about, where the scheduler has put them, or which cluster this is.
+const INCIDENTAL: [&str; 13] = [
+    "ca.crt",
+    "collisionCount",
+    "deletionGracePeriodSeconds",
+    "deprecated.daemonset.template.generation",
+    "generation",
+    "kubectl.kubernetes.io/last-applied-configuration",
+    "message",
+    "nodeName",
+    "nodePort",
+    "observedGeneration",
+    "pod-template-generation",
+    "resourceVersion",
+    "volume.kubernetes.io/selected-node",
+];
+/// The beginnings of such fields, and of the names of such items.
+const INCIDENTAL_BEGINNINGS: [&str; 2] = ["deployment.kubernetes.io/", "kube-api-access-"];
+/// The users of the apiservers themselves.
+const SERVERS: [&str; 3] = ["", "system:apiserver", "kube-apiserver"];
+/// The length of a uid, and the most of a name.
+const UID: usize = 36;
+const NAME: usize = 253;
+/// So much of a value is shown.
+const SHOWN: usize = 80;
+
+/// The values of an object by their paths.
+type Fields = BTreeMap<String, String>;
+/// Objects by their aliases, with kind and namespace. Those with generated names share one.
+type Picture = BTreeMap<String, Vec<Fields>>;
+
+/// How the runs without faults end each scene.
+#[derive(Debug, Default)]
+pub struct Likeness {
+    ignored: Vec<String>,
+    /// The names that all of them have, with their kinds.
+    stable: BTreeSet<(&'static str, String)>,
+    /// The kinds of which the program makes names up.
+    varying: BTreeSet<&'static str>,
+    /// The objects and paths on which they disagree. An empty path is the number of such objects.
+    masked: BTreeSet<(String, String)>,
+    pictures: BTreeMap<usize, Picture>,
+}
+
+/// A difference between a run and those without faults.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Difference {
+    /// The objects: `Pod default/web-*`.
+    pub who: String,
+    /// The field; empty for their number.
+    pub path: String,
+    has: String,
+    should: String,
+}
+
+/// What stands for the names and the uids of a run.
+#[derive(Default)]
+pub struct Aliases(HashMap<String, String>);
+
+impl Likeness {
+    /// Learns from runs without faults.
+    pub fn of(traces: &[Trace], ignored: &[String]) -> Self {
+        let mut likeness = Self { ignored: ignored.to_vec(), ..Self::default() };
+        let names = |trace: &Trace| -> BTreeSet<(&'static str, String)> {
+            let aliases = likeness.aliases(&trace.changes);
+            trace.changes.iter().map(|change| (change.kind.info().kind, aliases.of(change.meta("name")))).collect()
+        };
+        let names: Vec<_> = traces.iter().map(names).collect();
+        let (stable, others): (BTreeSet<_>, BTreeSet<_>) =
+            names.iter().flatten().cloned().partition(|name| names.iter().all(|all| all.contains(name)));
+        (likeness.stable, likeness.varying) = (stable, others.into_iter().map(|(kind, _)| kind).collect());
+        for trace in traces {
+            let aliases = likeness.aliases(&trace.changes);
+            for (number, state) in trace.scenes.iter().filter_map(|scene| Some((scene.number, scene.rest.as_ref()?))) {
+                let picture = likeness.picture(state, &aliases);
+                let first = likeness.pictures.entry(number).or_insert_with(|| picture.clone());
+                for Difference { who, path, has, should } in differences(&picture, first) {
+                    // A key that is made up is another one in each run.
+                    let is_made_up = [has, should].iter().any(|value| value == NONE);
+                    let parent = path.rsplit_once('.').filter(|_| is_made_up).map(|(parent, _)| parent.to_owned());
+                    likeness.masked.insert((who, parent.unwrap_or(path)));
+                }
+            }
+        }
+        likeness
+    }
+
+    /// Returns how the objects at the end of a scene differ from those without faults.
+    pub fn compare(&self, number: usize, trace: &Trace, state: &State) -> Vec<Difference> {
+        let Some(wanted) = self.pictures.get(&number) else { return Vec::new() };
+        let mut found = differences(&self.picture(state, &self.aliases(&trace.changes)), wanted);
+        found.retain(|it| !self.masked.iter().any(|(who, path)| *who == it.who && is_within(&it.path, path)));
+        // What stays for good was perhaps never needed, if a step was overtaken.
+        if trace.scenes.iter().any(|scene| scene.rest.is_none()) {
+            found.retain(|it| it.who.split(' ').next().is_none_or(|kind| !STAYING.contains(&kind)));
+        }
+        found
+    }
+
+    /// Returns what is not compared, since it differs even without faults.
+    pub fn masked(&self) -> Vec<String> {
+        self.masked.iter().map(|(who, path)| format!("{who} {path}").trim_end().to_owned()).collect()
+    }
+
+    /// Whether the user has said that a kind does not matter.
+    pub fn ignores(&self, change: &Change) -> bool {
+        self.ignored_paths(change).any(str::is_empty)
+    }
+
+    /// Returns what the user has said does not matter of an object: each a path, or nothing for all of it.
+    fn ignored_paths(&self, change: &Change) -> impl Iterator<Item = &str> {
+        let info = change.kind.info();
+        let parts = self.ignored.iter().map(|ignored| ignored.split_at(ignored.find('.').unwrap_or(ignored.len())));
+        parts.filter(|(kind, _)| kind.eq_ignore_ascii_case(info.kind) || *kind == info.plural).map(|(_, path)| path)
+    }
+
+    /// Returns the aliases of the objects in these changes.
+    pub fn aliases(&self, changes: &[Change]) -> Aliases {
+        let mut aliases = Aliases::default();
+        for change in changes.iter().filter(|change| change.is_new) {
+            let (kind, name) = (change.kind.info().kind, change.meta("name"));
+            let mut alias = aliases.of(&stem(name, change.meta("generateName")));
+            if self.varying.contains(kind) && !alias.contains('*') && !self.stable.contains(&(kind, alias.clone())) {
+                alias = "*".to_owned();
+            }
+            aliases.0.extend((alias != name).then(|| (name.to_owned(), alias)));
+            aliases.0.insert(change.meta("uid").to_owned(), "*".to_owned());
+        }
+        aliases
+    }
+
+    fn picture(&self, state: &State, aliases: &Aliases) -> Picture {
+        let mut picture = Picture::new();
+        for change in state.values().filter(|change| matters(change) && !self.ignores(change)) {
+            let mut fields = Fields::new();
+            flatten(&essence(change), "", aliases, &mut fields);
+            fields.retain(|path, _| !self.ignored_paths(change).any(|ignored| is_within(path, ignored)));
+            picture.entry(aliases.who(change)).or_default().push(fields);
+        }
+        picture
+    }
+}
+
+impl Aliases {
+    /// Names an object as every run does: `Pod default/web-*`.
+    pub fn who(&self, change: &Change) -> String {
+        let place = [change.meta("namespace"), change.meta("name")].map(|name| self.of(name)).join("/");
+        format!("{} {}", change.kind.info().kind, place.trim_start_matches('/'))
+    }
+
+    /// Returns a text with the aliases in the place of names and uids, also where these begin or end a longer word.
+    pub fn of(&self, text: &str) -> String {
+        let is_between = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
+        let replaced = text.split_inclusive(is_between).map(|piece| {
+            let (word, between) = piece.split_at(piece.trim_end_matches(is_between).len());
+            let ends = word.match_indices('-').map(|(end, _)| end).chain([word.len()]).filter(|end| *end <= NAME);
+            let begun = ends.rev().find_map(|end| Some(self.0.get(&word[..end])?.clone() + &word[end..]));
+            let ended = || {
+                let (beginning, uid) = word.split_at(word.len().checked_sub(UID)?);
+                Some(format!("{beginning}{}", self.0.get(uid)?))
+            };
+            begun.filter(|_| !word.is_empty()).or_else(ended).unwrap_or_else(|| word.to_owned()) + between
+        });
+        replaced.collect()
+    }
+}
+
+fn matters(change: &Change) -> bool {
+    let kind = change.kind.info().kind;
+    // A Deployment keeps one for each version that it has seen.
+    let is_old_version = kind == "ReplicaSet" && change.object["spec"]["replicas"] == 0;
+    !RECORDS.contains(&kind) && !is_old_version && !SERVERS.contains(&change.user.as_str())
+}
+
+/// Returns an object with what its incidental fields mean.
+fn essence(change: &Change) -> Value {
+    let mut object = Value::clone(&change.object);
+    let (generation, status) = (object["metadata"]["generation"].clone(), object["status"].clone());
+    match change.kind.info().kind {
+        "Node" => object["status"] = Value::Null,
+        "Pod" => object["status"] = status["phase"].clone(),
+        _ if status["observedGeneration"].is_number() => {
+            object["status"]["isOfThisGeneration"] = (status["observedGeneration"] == generation).into();
+        }
+        _ => {}
+    }
+    object["metadata"]["isBeingDeleted"] = (!change.meta("deletionTimestamp").is_empty()).into();
+    object
+}
+
+/// Whether a path is another one, or below it.
+fn is_within(path: &str, other: &str) -> bool {
+    path.strip_prefix(other).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+}
+
+fn is_incidental(path: &str, name: &str) -> bool {
+    // Users have such fields too.
+    let is_content =
+        [".data", ".spec"].iter().any(|it| is_within(path, it)) && ["message", "generation"].contains(&name);
+    !is_content && INCIDENTAL.contains(&name)
+        || INCIDENTAL_BEGINNINGS.iter().any(|beginning| name.starts_with(beginning))
+}
+
+/// Returns a text without the addresses of a cluster, which has a network of its own.
+fn without_addresses(text: &str) -> String {
+    let pieces = text.split("127.").map(|piece| piece.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.'));
+    let first = text.split("127.").next();
+    first.into_iter().chain(pieces.skip(1)).collect::<Vec<_>>().join("ADDRESS")
+}
+
+/// Whether a text begins like `2026-01-31T`.
+fn is_time(text: &str) -> bool {
+    matches!(text.as_bytes(), [b'1' | b'2', _, _, _, b'-', _, _, b'-', _, _, b'T' | b' ', ..])
+}
+
+fn flatten(value: &Value, path: &str, aliases: &Aliases, fields: &mut Fields) {
+    let mut below = |name: &str, value: &Value| {
+        if !is_incidental(path, name) {
+            flatten(value, &format!("{path}.{}", aliases.of(name)), aliases, fields);
+        }
+    };
+    let key = |item: &Value| item["type"].as_str().or(item["name"].as_str()).map(str::to_owned);
+    let text = match value {
+        Value::Null => return,
+        Value::Object(all) => return all.iter().for_each(|(name, value)| below(name, value)),
+        Value::Array(items) => {
+            let keys: BTreeSet<String> = items.iter().filter_map(key).map(|key| aliases.of(&key)).collect();
+            if keys.len() == items.len() {
+                return items.iter().for_each(|item| below(&key(item).unwrap_or_default(), item));
+            }
+            // Their order is that in which things came about.
+            let mut items: Vec<String> = items.iter().map(|item| joined(item, aliases)).collect();
+            items.sort();
+            format!("[{}]", items.join(", "))
+        }
+        Value::String(text) if is_time(text) => return,
+        Value::String(text) => aliases.of(&without_addresses(text)),
+        other => other.to_string(),
+    };
+    fields.insert(path.to_owned(), text);
+}
+
+fn joined(item: &Value, aliases: &Aliases) -> String {
+    let mut fields = Fields::new();
+    flatten(item, "", aliases, &mut fields);
+    let texts = fields.iter().map(|(path, text)| if path.is_empty() { text.clone() } else { format!("{path}={text}") });
+    texts.collect::<Vec<_>>().join(" ")
+}
+
+/// Stands for a field that an object lacks.
+const NONE: &str = "nothing";
+
+/// Returns the differences: those of numbers first.
+fn differences(has: &Picture, should: &Picture) -> Vec<Difference> {
+    let mut found = Vec::new();
+    for who in has.keys().chain(should.keys()).collect::<BTreeSet<_>>() {
+        let sides = [has, should].map(|picture| picture.get(who).map_or(&[][..], Vec::as_slice));
+        let mut note = |path: &str, [has, should]: [String; 2]| {
+            if has != should {
+                found.push(Difference { who: who.clone(), path: path.to_owned(), has, should });
+            }
+        };
+        if sides[0].len() != sides[1].len() {
+            note("", sides.map(|objects| objects.len().to_string()));
+            continue;
+        }
+        for path in sides.into_iter().flatten().flat_map(Fields::keys).collect::<BTreeSet<_>>() {
+            let values = |objects: &[Fields]| {
+                let mut values: Vec<&str> =
+                    objects.iter().map(|it| it.get(path).map_or(NONE, String::as_str)).collect();
+                values.sort_unstable();
+                values.join(", ")
+            };
+            note(path, sides.map(values));
+        }
+    }
+    found.sort_by_key(|difference| !difference.path.is_empty());
+    found
+}
+
+impl Display for Difference {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { who, path, has, should } = self;
+        match (path.as_str(), has.as_str(), should.as_str()) {
+            ("", "0", "1") => write!(f, "{who} is missing"),
+            ("", "1", "0") => write!(f, "{who} exists, and without faults it does not"),
+            ("", ..) => write!(f, "there are {has} of {who}, and {should} without faults"),
+            _ => {
+                let [has, should] = [has, should].map(|value| value.replace(char::is_control, " "));
+                write!(f, "{who} has {has:.SHOWN$} at {path}, and {should:.SHOWN$} without faults")
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// A run in which the program makes a pod whose name is generated, one whose name it makes up, and one that names both.
+    fn run(random: &str, edit: impl Fn(&mut Value)) -> Trace {
+        let (generated, uid) = (format!("web-{random}"), format!("{random}aaa-1111-2222-3333-444444444444"));
+        let mut last = json!({
+            "metadata": {"name": "list", "creationTimestamp": "2026-01-31T10:00:00Z", "labels": {random: "made up"}},
+            "spec": {"of": [format!("{generated}.default"), format!("pvc-{uid}"), format!("own{random}")], "secret": random, "size": 1},
+        });
+        edit(&mut last);
+        let mut trace = Trace::started();
+        trace.stores("explored", json!({"metadata": {"name": generated, "generateName": "web-", "uid": uid}}));
+        trace
+            .stores("explored", json!({"metadata": {"name": format!("own{random}")}}))
+            .stores("explored", last)
+            .rests(1);
+        trace
+    }
+
+    fn compared(trace: &Trace, ignored: &[&str]) -> Vec<String> {
+        let ignored: Vec<String> = ignored.iter().map(|it| (*it).to_owned()).collect();
+        let likeness = Likeness::of(&[run("bcdfg", |_| {}), run("hjklm", |_| {})], &ignored);
+        likeness.compare(1, trace, &trace.state()).iter().map(Difference::to_string).collect()
+    }
+
+    #[test]
+    fn what_differs_between_any_two_runs_is_no_difference() {
+        let later = run("npqrs", |last| {
+            last["metadata"]["creationTimestamp"] = "2026-01-31T10:00:07Z".into();
+            last["spec"]["of"].as_array_mut().unwrap().reverse();
+        });
+        assert_eq!(compared(&later, &[]), [""; 0]);
+    }
+
+    #[test]
+    fn another_value_and_another_number_are_differences() {
+        let mut other = run("npqrs", |last| last["spec"]["size"] = 2.into());
+        assert_eq!(compared(&other, &[]), ["Pod list has 2 at .spec.size, and 1 without faults"]);
+        other.stores("explored", json!({"metadata": {"name": "web-tvwxz", "generateName": "web-"}}));
+        assert_eq!(compared(&other, &["Pod.spec.size"]), ["there are 2 of Pod web-*, and 1 without faults"]);
+        assert_eq!([compared(&other, &["pods"]).len(), compared(&other, &["pod.spec.siz"]).len()], [0, 2]);
+        let worded = run("npqrs", |last| last["spec"]["message"] = "at 127.64.0.9:80".into());
+        assert_eq!(compared(&worded, &[]), ["Pod list has at ADDRESS:80 at .spec.message, and nothing without faults"]);
+    }
+}

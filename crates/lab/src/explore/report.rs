@@ -1,0 +1,215 @@
+//! The result of an exploration: for a terminal, as JUnit XML, and as JSON, of which several make one.
+
+use std::fmt::Write as _;
+
+use serde::{Deserialize, Serialize};
+
+use crate::report::junit::escaped;
+
+/// So many plans of a list are named.
+const NAMED: usize = 5;
+
+/// What an exploration has found.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Report {
+    /// The program with its arguments.
+    pub program: String,
+    /// What is wrong.
+    pub findings: Vec<Finding>,
+    /// The plans that were played.
+    pub tried: Vec<Tried>,
+    /// The number of those for which the budget was too small.
+    pub untried: usize,
+    /// Whether the program gave no occasion for any plan.
+    pub unplanned: bool,
+    /// The fields that differ even between runs without faults.
+    pub not_compared: Vec<String>,
+    /// How long it took.
+    pub seconds: f64,
+}
+
+/// A rule that is broken about one thing.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Finding {
+    /// The rule's name.
+    pub rule: String,
+    /// The thing.
+    pub about: String,
+    /// What is wrong.
+    pub text: String,
+    /// The fault that shows it.
+    pub when: String,
+    /// The other plans that show it.
+    pub also: Vec<String>,
+    /// The program's log around the fault.
+    pub log: Vec<String>,
+    /// The command that shows it again.
+    pub repeat: String,
+}
+
+/// A plan that was played.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Tried {
+    /// The plan.
+    pub plan: String,
+    /// How it went.
+    pub outcome: Outcome,
+    /// Why it did not pass.
+    pub text: String,
+    /// How long it took.
+    pub seconds: f64,
+}
+
+/// How a plan went.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Outcome {
+    /// The fault struck, and no rule was broken.
+    Pass,
+    /// A rule was broken.
+    Fail,
+    /// The fault never struck, which says nothing of the program.
+    Missed,
+}
+
+impl Report {
+    /// Adds the report of another shard.
+    pub fn merge(&mut self, other: Self) {
+        for finding in other.findings {
+            match self.findings.iter_mut().find(|it| (&it.rule, &it.about) == (&finding.rule, &finding.about)) {
+                Some(known) => known.also.extend(finding.also),
+                None => self.findings.push(finding),
+            }
+        }
+        self.unplanned |= other.unplanned;
+        self.tried.extend(other.tried);
+        self.not_compared.extend(other.not_compared);
+        self.not_compared.sort();
+        self.not_compared.dedup();
+        (self.untried, self.seconds) = (self.untried.saturating_add(other.untried), self.seconds.max(other.seconds));
+    }
+
+    fn with(&self, outcome: Outcome) -> Vec<&Tried> {
+        self.tried.iter().filter(|tried| tried.outcome == outcome).collect()
+    }
+
+    /// Whether it says nothing of the program: no fault has struck, and nothing was found.
+    #[must_use]
+    pub fn is_inconclusive(&self) -> bool {
+        self.findings.is_empty() && self.with(Outcome::Pass).is_empty()
+    }
+
+    /// Formats it for a terminal.
+    #[must_use]
+    pub fn text(&self) -> String {
+        let mut lines: Vec<String> =
+            self.findings.iter().map(|finding| format!("FAIL  {}\n", finding.told())).collect();
+        let [passed, failed, missed] = [Outcome::Pass, Outcome::Fail, Outcome::Missed].map(|it| self.with(it));
+        lines.extend(
+            some(missed.iter().map(|it| format!("{}: {}", it.plan, it.text))).map(|it| format!("MISSED  {it}")),
+        );
+        lines.extend(some(self.not_compared.iter().cloned()).map(|it| format!("NOT COMPARED  {it}")));
+        let mut counts = vec![format!("{} of {} plans pass", passed.len(), self.tried.len())];
+        for (count, words) in
+            [(failed.len(), "fail"), (missed.len(), "missed their moments"), (self.untried, "more were not played")]
+        {
+            counts.extend((count > 0).then(|| format!("{count} {words}")));
+        }
+        let counts = format!("{} ({:.0} s)", counts.join(", "), self.seconds);
+        lines.push(match self.findings.len() {
+            0 if self.unplanned => {
+                format!("INCONCLUSIVE: no plan, since {} wrote nothing; name objects for it with -f", self.program)
+            }
+            0 if passed.is_empty() => format!("INCONCLUSIVE: {counts}"),
+            0 => format!("PASS: {counts}"),
+            1 if self.tried.is_empty() => "FAIL: no plan was played".to_owned(),
+            1 => format!("FAIL: 1 finding; {counts}"),
+            findings => format!("FAIL: {findings} findings; {counts}"),
+        });
+        lines.join("\n") + "\n"
+    }
+
+    /// Formats it as JUnit XML: a case for each finding and each plan.
+    #[must_use]
+    pub fn junit(&self) -> String {
+        let case = |name: &str, seconds: f64, inside: String| {
+            format!(
+                "  <testcase classname=\"explore\" name=\"{}\" time=\"{seconds:.3}\">{inside}</testcase>\n",
+                escaped(name)
+            )
+        };
+        let mut cases = String::new();
+        for finding in &self.findings {
+            let failure =
+                format!("<failure message=\"{}\">{}</failure>", escaped(&finding.text), escaped(&finding.told()));
+            cases += &case(&format!("{} {}", finding.rule, finding.about), 0.0, failure);
+        }
+        for Tried { plan, outcome, text, seconds } in &self.tried {
+            let inside = match outcome {
+                Outcome::Pass => String::new(),
+                Outcome::Fail => format!("<failure message=\"{}\"/>", escaped(text)),
+                Outcome::Missed => format!("<skipped message=\"{}\"/>", escaped(text)),
+            };
+            cases += &case(plan, *seconds, inside);
+        }
+        let [all, failures] =
+            [self.tried.len(), self.with(Outcome::Fail).len()].map(|plans| plans + self.findings.len());
+        format!(
+            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{all}\" failures=\"{failures}\" skipped=\"{}\" time=\"{:.3}\">\n{cases}</testsuite>\n",
+            escaped(&self.program),
+            self.with(Outcome::Missed).len(),
+            self.seconds
+        )
+    }
+}
+
+impl Finding {
+    fn told(&self) -> String {
+        let mut text = format!("{}: {}\n  when    {}", self.rule, self.text, self.when);
+        let also: Vec<String> = some(self.also.iter().cloned()).collect();
+        for (label, lines) in [("also", &also), ("log", &self.log), ("repeat", &vec![self.repeat.clone()])] {
+            for (place, line) in lines.iter().enumerate() {
+                // Writing to a string cannot fail.
+                let _ = write!(text, "\n  {:<8}{line}", if place == 0 { label } else { "" });
+            }
+        }
+        text
+    }
+}
+
+/// Returns the first few lines, and how many more there are.
+fn some(lines: impl ExactSizeIterator<Item = String>) -> impl Iterator<Item = String> {
+    let more = lines.len().checked_sub(NAMED).filter(|more| *more > 0);
+    lines.take(NAMED).chain(more.map(|more| format!("and {more} more")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn shard(plan: &str, outcome: Outcome) -> Report {
+        let [rule, about, text, when, repeat] = ["same-end", "Pod a", "a <b>", "then", "again"].map(str::to_owned);
+        let finding = Finding { rule, about, text, when, also: Vec::new(), log: vec!["hello".to_owned()], repeat };
+        let tried = vec![Tried { plan: plan.to_owned(), outcome, text: "why".to_owned(), seconds: 1.0 }];
+        Report {
+            findings: (outcome == Outcome::Fail).then_some(finding).into_iter().collect(),
+            tried,
+            ..Report::default()
+        }
+    }
+
+    #[test]
+    fn shards_make_one_report_with_each_finding_once() {
+        let mut report = shard("1 rewind", Outcome::Missed);
+        assert!(report.is_inconclusive());
+        for (plan, outcome) in [("2 rewind", Outcome::Fail), ("3 rewind", Outcome::Fail), ("4 rewind", Outcome::Pass)] {
+            report.merge(shard(plan, outcome));
+        }
+        let expected = "FAIL  same-end: a <b>\n  when    then\n  log     hello\n  repeat  again\n\nMISSED  1 rewind: why\n\
+                        FAIL: 1 finding; 1 of 4 plans pass, 2 fail, 1 missed their moments (0 s)\n";
+        assert_eq!(report.text(), expected);
+        let xml = report.junit();
+        assert!(xml.contains("tests=\"5\" failures=\"3\" skipped=\"1\"") && xml.contains("a &lt;b&gt;"), "{xml}");
+    }
+}

@@ -1,0 +1,436 @@
+//! One run on a cluster of its own: the program starts, users take their steps, and a plan's fault strikes between two rests.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, bail};
+use serde_json::json;
+use squall_api::Kind;
+use squall_client::{Client, DeleteRequest, PATIENCE, ResourceRef};
+use squall_cluster::{ClientCommand, ClientProcess, Cluster, Lifetime, Options, wait_until_ready};
+use squall_process::faults::taps::Askers;
+
+use super::likeness::Difference;
+use super::plan::{Plan, Sort};
+use super::program::Program;
+use super::reference::{Reference, watched};
+use super::rules::{self, Breach};
+use super::subject::{Act, Scene, Subject};
+use super::trace::{self, LIFE, Trace, USERS};
+use crate::objects::{Change, Objects, State};
+use crate::tap::{Aim, Deed, Tap, Target};
+
+/// How often everything is looked at.
+const LOOK: Duration = Duration::from_millis(15);
+/// So long without a change is rest, in a scene that ends as it should and has no fault.
+const MOMENT: Duration = Duration::from_millis(90);
+/// A scene may take so many times the patience, however much changes.
+const LONGEST: u32 = 6;
+/// A command may begin with one of these words.
+const PROGRAMS: [&str; 2] = ["squall", "kubectl"];
+/// The longest that a Lease is waited for.
+const LEASE: Duration = Duration::from_secs(60);
+
+/// The end of a run.
+pub struct Ended {
+    /// What happened.
+    pub trace: Trace,
+    /// The first rule that was broken, with the number of the scene.
+    pub breach: Option<(usize, Breach)>,
+    /// Whether the fault took effect.
+    pub has_struck: bool,
+    /// The program's log around the fault.
+    pub log: Vec<String>,
+}
+
+/// Plays a plan in a new folder, or with `None` a run without faults. An error is no fault of the program's logic: it cannot
+/// start, or a step cannot be taken.
+pub async fn play(subject: &Subject, plan: Option<(&Plan, &Reference)>, folder: &Path) -> anyhow::Result<Ended> {
+    let (nodes, without) = (subject.nodes, subject.without.clone());
+    let options = Options { apiservers: 1, controller_managers: 1, nodes, crowd: true, without, ..Options::default() };
+    let mut cluster = Cluster::create(folder, options, Lifetime::Attached)?;
+    cluster.start_all()?;
+    let client = cluster.client()?;
+    wait_until_ready(&mut cluster, &client, PATIENCE).await.context("waiting for the cluster")?;
+    let trace = Trace { user: subject.user(), ..Trace::default() };
+    let tap = Tap::open(&cluster, &Askers { user: trace.user.clone(), ..Askers::default() }).await?.noting();
+    let (objects, program) = (Objects::follow(&client), Program::new(subject));
+    let (reference, clock) = (plan.map(|(_, reference)| reference), Clock::default());
+    let state = State::new();
+    let mut run =
+        Run { subject, reference, program, command: None, tap, objects, client, cluster, trace, state, clock, born: 0 };
+    let ended = run.scenes(plan.map(|(plan, _)| plan)).await;
+    let log = run.program.log();
+    // Nobody needs its data any more, or its farewells.
+    run.cluster.power_cut()?;
+    let (breach, has_struck) = ended?;
+    Ok(Ended { trace: run.trace, breach, has_struck, log })
+}
+
+/// Times that pass only while the lab looks: a machine that stands still is no program that rests.
+#[derive(Default)]
+struct Clock {
+    /// Since the last change.
+    quiet: Duration,
+    /// Since the beginning of the present wait.
+    waited: Duration,
+}
+
+struct Run<'a> {
+    subject: &'a Subject,
+    reference: Option<&'a Reference>,
+    program: Program<'a>,
+    /// The command of a user that is under way, and its line.
+    command: Option<(ClientProcess, String)>,
+    tap: Tap,
+    objects: Objects,
+    client: Client,
+    cluster: Cluster,
+    trace: Trace,
+    state: State,
+    clock: Clock,
+    /// The number of notes before the program's latest life.
+    born: usize,
+}
+
+impl Run<'_> {
+    /// Plays all scenes, up to the first breach. Returns that, and whether the fault took effect.
+    async fn scenes(&mut self, plan: Option<&Plan>) -> anyhow::Result<(Option<(usize, Breach)>, bool)> {
+        self.prepare().await?;
+        let (mut has_struck, mut is_spanning) = (false, false);
+        for (number, scene) in self.subject.scenes() {
+            let (before, plan) = (self.revision(), plan.filter(|plan| plan.scene == number));
+            match plan {
+                Some(Plan { sort: Sort::Rival, .. }) => has_struck = self.rival().await?,
+                Some(Plan { sort, at, .. }) if let Some(deed) = sort.deed() => {
+                    self.tap.aim(Aim::new(deed, Target { request: at.clone(), ..Target::default() }), before).await;
+                }
+                _ => {}
+            }
+            self.begin(scene).await?;
+            let is_after_fault = plan.is_some() || is_spanning;
+            match plan.map(|plan| plan.sort) {
+                None if std::mem::take(&mut is_spanning) => {
+                    self.pause(MOMENT).await?;
+                    if self.failed_command()?.is_some() {
+                        // The step needs what the program has not done yet.
+                        return Ok((None, false));
+                    }
+                }
+                None | Some(Sort::Rival) => {}
+                Some(Sort::Rewind) => has_struck = self.rewind(number, before, "").await?,
+                Some(Sort::RewindFar) => {
+                    let step = self.trace.changes.iter().rfind(|it| it.user == USERS && it.revision <= before);
+                    let (revision, kind) = step.map_or((before, ""), |step| (step.revision, step.kind.info().kind));
+                    has_struck = self.rewind(number, revision, kind).await?;
+                }
+                Some(sort) => has_struck = self.suffer(number, sort).await?,
+            }
+            if has_struck && plan.is_some_and(|plan| plan.sort.spans()) {
+                self.pause(Duration::ZERO).await?;
+                if self.command.is_some() {
+                    // The step waits for the program, so no user takes the next one.
+                    return Ok((None, false));
+                }
+                self.trace.cut(number, None);
+                is_spanning = true;
+                continue;
+            }
+            if plan.is_none_or(|plan| plan.sort != Sort::Rival) {
+                self.tap.heal().await;
+            }
+            let unsettled = self.settle(number, if is_after_fault { self.subject.quiet / 2 } else { MOMENT }).await?;
+            self.trace.cut(number, Some(self.state.clone()));
+            if let Some(breach) = self.judge().or(unsettled) {
+                return Ok((Some((number, breach)), has_struck));
+            }
+        }
+        Ok((None, has_struck))
+    }
+
+    fn judge(&self) -> Option<Breach> {
+        let notes = &self.trace.notes;
+        let general =
+            rules::lease(notes).or_else(|| rules::shown(notes)).or_else(|| self.reference?.judge(&self.trace));
+        general.or_else(|| rules::own(&self.trace, self.subject))
+    }
+
+    /// Does all that comes before the program.
+    async fn prepare(&mut self) -> anyhow::Result<()> {
+        let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.subject.namespace}});
+        let namespace = Act::Objects(namespace.as_object().into_iter().cloned().collect());
+        for act in (self.subject.namespace != "default").then_some(&namespace).into_iter().chain(&self.subject.before) {
+            self.act(act)?;
+            if let Some(breach) = self.until(self.subject.patience, |run| run.command.is_none()).await? {
+                bail!("before the program starts, {}", breach.text);
+            }
+        }
+        let is_served = |change: &Change| {
+            let mut conditions = change.object["status"]["conditions"].as_array().into_iter().flatten();
+            change.kind != Kind::CustomResourceDefinition
+                || conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
+        };
+        // The journal comes a little after the answers.
+        self.pause(MOMENT).await?;
+        self.until(self.subject.patience, |run| run.state.values().all(is_served)).await?;
+        self.program.kill(&mut self.cluster)?;
+        drop(self.tap.take_notes());
+        self.trace.notes.clear();
+        Ok(())
+    }
+
+    async fn begin(&mut self, scene: Scene<'_>) -> anyhow::Result<()> {
+        self.clock = Clock::default();
+        match scene {
+            Scene::Start => self.start(),
+            Scene::Step(act) => self.act(act),
+            Scene::End => {
+                let created = self.trace.after_start().iter().rev().filter(|it| it.is_new && it.user == USERS);
+                let objects = created.map(|it| ResourceRef::object(it.kind, it.meta("namespace"), it.meta("name")));
+                self.delete(objects.collect()).await
+            }
+        }
+    }
+
+    /// Begins what a user does.
+    fn act(&mut self, act: &Act) -> anyhow::Result<()> {
+        let mut words = Vec::new();
+        match act {
+            Act::Command(line) => {
+                words.extend(line.iter().skip_while(|word| PROGRAMS.contains(&word.as_str())).cloned());
+            }
+            Act::Objects(objects) => {
+                let file = self.cluster.folder().join("run/objects.json");
+                std::fs::write(&file, json!({"apiVersion": "v1", "kind": "List", "items": objects}).to_string())?;
+                words.extend(["apply".to_owned(), "-f".to_owned(), file.display().to_string()]);
+            }
+        }
+        // Without the flag, objects may name any namespace.
+        if self.subject.namespace != "default" && !words.iter().any(|it| it == "-n" || it.starts_with("--namespace")) {
+            words.insert(0, format!("--namespace={}", self.subject.namespace));
+        }
+        let (folder, log) = (self.subject.folder.clone(), "steps.log".to_owned());
+        let command = ClientCommand { program: None, words, slot: 0, account: None, folder, log };
+        self.command = Some((self.cluster.start_client(&command)?, act.to_string()));
+        Ok(())
+    }
+
+    async fn delete(&self, objects: Vec<ResourceRef>) -> anyhow::Result<()> {
+        for object in objects {
+            let how = DeleteRequest { propagation_policy: "Background".to_owned(), ..DeleteRequest::default() };
+            match self.client.delete(&object, how).await {
+                Err(error) if !error.is_not_found() => {
+                    return Err(error).context(format!("deleting {}", object.path()));
+                }
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits until the fault has struck, and one that lasts until all else rests. Returns false if its moment never came.
+    async fn suffer(&mut self, number: usize, sort: Sort) -> anyhow::Result<bool> {
+        let Subject { quiet, patience, .. } = *self.subject;
+        let is_over = |run: &Self| run.clock.quiet >= quiet && run.is_as_usual(number) || run.clock.quiet >= patience;
+        self.until(patience.saturating_mul(LONGEST), |run| run.tap.bites() > 0 || is_over(run)).await?;
+        if self.tap.bites() == 0 {
+            return Ok(false);
+        }
+        self.program.mark();
+        self.clock.quiet = Duration::ZERO;
+        if matches!(sort, Sort::LoseAnswer | Sort::Answer(_)) {
+            // What it does about that may come after a pause.
+            return self
+                .until(quiet.saturating_mul(3), |run| trace::has_asked_again(&run.trace.notes))
+                .await
+                .map(|_| true);
+        }
+        // One more look kills the program, if that is the fault.
+        let rest = if sort.lasts() { quiet / 2 } else { LOOK };
+        self.until(quiet.saturating_mul(3), |run| {
+            run.clock.waited >= rest && (run.clock.quiet >= rest || !sort.lasts())
+        })
+        .await?;
+        Ok(true)
+    }
+
+    /// Starts the program again after a scene, at an apiserver that is as far as an earlier revision: in one kind, or all.
+    async fn rewind(&mut self, number: usize, before: u64, kind: &str) -> anyhow::Result<bool> {
+        self.settle(number, MOMENT).await?;
+        self.program.mark();
+        self.kill().await?;
+        self.tap
+            .aim(Aim::new(Deed::Rewind(before), Target { kind: kind.to_owned(), ..Target::default() }), before)
+            .await;
+        self.start()?;
+        self.until(self.subject.patience, |run| run.tap.bites() > 0).await?;
+        self.suffer(number, Sort::Rewind).await
+    }
+
+    /// Keeps the program from its Lease until a second process of it has taken that.
+    async fn rival(&mut self) -> anyhow::Result<bool> {
+        let first = self.program.life().to_string();
+        let target = Target { kind: "Lease".to_owned(), group: format!("{LIFE}{first}"), ..Target::default() };
+        self.tap.aim(Aim::new(Deed::Answer(503), target), 0).await;
+        self.program.mark();
+        self.start()?;
+        let has_won = |run: &Self| trace::leases(run.trace.latest_notes()).any(|(_, call)| trace::life(call) != first);
+        self.until(LEASE, has_won).await?;
+        Ok(has_won(self))
+    }
+
+    fn start(&mut self) -> anyhow::Result<()> {
+        self.read()?;
+        (self.born, self.clock.quiet) = (self.trace.notes.len(), Duration::ZERO);
+        self.program.start(&mut self.cluster)
+    }
+
+    /// Kills the program. Its Leases go, as if it had stayed away for as long as they last.
+    async fn kill(&mut self) -> anyhow::Result<()> {
+        self.program.kill(&mut self.cluster)?;
+        let held = trace::leases(&self.trace.notes).filter(|(_, call)| !trace::life(call).is_empty());
+        let held: BTreeSet<[&str; 4]> = held.map(|(_, it)| [&*it.group, &it.plural, &it.namespace, &it.name]).collect();
+        let object = |[group, plural, namespace, name]: [&str; 4]| {
+            Some(ResourceRef::object(Kind::find(group, plural)?, namespace, name))
+        };
+        self.delete(held.into_iter().filter_map(object).collect()).await
+    }
+
+    /// Waits until a scene has come to rest: as it does without faults, and has stayed so for a time.
+    async fn settle(&mut self, number: usize, time: Duration) -> anyhow::Result<Option<Breach>> {
+        let Subject { quiet, patience, .. } = *self.subject;
+        let time = if self.reference.is_some() { time } else { quiet.saturating_mul(3) / 2 };
+        let hot = |run: &Self| rules::looping(&run.trace.notes, Instant::now(), quiet).filter(|_| time > MOMENT);
+        // Objects are compared once for each state.
+        let mut compared = (usize::MAX, false);
+        let mut rests = |run: &Self| {
+            let is_still = run.clock.quiet >= time && run.command.is_none() && run.has_started();
+            if is_still && compared.0 != run.trace.changes.len() {
+                compared = (run.trace.changes.len(), run.is_as_usual(number));
+            }
+            is_still && compared.1 && hot(run).is_none()
+        };
+        let limit = patience.saturating_mul(LONGEST);
+        let sudden = self.until(limit, |run| rests(run) || run.clock.quiet >= patience).await?;
+        if sudden.is_some() || rests(self) {
+            return Ok(sudden);
+        }
+        if self.reference.is_none() && !self.has_started() {
+            let hint = "does it read KUBECONFIG? Else pass it '$KUBECONFIG' by its own flag";
+            bail!("{} has asked for no object within {patience:?}: {hint}", self.subject.name());
+        }
+        if self.clock.quiet < patience {
+            return Ok(rules::restless(self.trace.latest_changes(), limit));
+        }
+        let hanging = self.command.take().map(|(_, line)| format!("{line} does not end"));
+        let absent = (!self.has_started()).then(|| format!("it has not come back within {patience:?}"));
+        let other = absent.or(hanging).map(|text| Breach::of("same-end", &text, text.clone()));
+        let refused = rules::refused_again(&self.trace.notes, Instant::now(), patience);
+        Ok(refused.or_else(|| hot(self)).or_else(|| rules::same_end(&self.differences(number), patience)).or(other))
+    }
+
+    /// Whether the program's latest life has made a request, and watches all that it does without faults.
+    fn has_started(&self) -> bool {
+        let notes = self.trace.notes.get(self.born..).unwrap_or_default();
+        !notes.is_empty() && self.reference.is_none_or(|reference| reference.watched.is_subset(&watched(notes)))
+    }
+
+    /// Returns how the objects differ from those at the end of a scene without faults.
+    fn differences(&self, number: usize) -> Vec<Difference> {
+        self.reference.map(|it| it.likeness.compare(number, &self.trace, &self.state)).unwrap_or_default()
+    }
+
+    /// Whether the objects are as at the end of a scene without faults. While that is being learned: nothing comes or goes.
+    fn is_as_usual(&self, number: usize) -> bool {
+        let is_busy = |it: &Change| {
+            it.kind == Kind::Pod && it.object["status"]["phase"] == "Pending"
+                || !it.meta("deletionTimestamp").is_empty()
+        };
+        if self.reference.is_some() { self.differences(number).is_empty() } else { !self.state.values().any(is_busy) }
+    }
+
+    fn revision(&self) -> u64 {
+        self.objects.read().revision
+    }
+
+    /// Waits until a user's command is over, or waits for the program, and then a little longer.
+    async fn pause(&mut self, time: Duration) -> anyhow::Result<()> {
+        self.until(self.subject.patience, |run| run.command.is_none() || run.clock.quiet >= run.subject.quiet).await?;
+        self.until(time, |_| false).await.map(drop)
+    }
+
+    /// Keeps everything going until something holds, a rule is broken for good, or a time is over.
+    async fn until(&mut self, limit: Duration, mut holds: impl FnMut(&Self) -> bool) -> anyhow::Result<Option<Breach>> {
+        self.clock.waited = Duration::ZERO;
+        while self.clock.waited < limit {
+            let began = Instant::now();
+            tokio::time::sleep(LOOK).await;
+            let passed = began.elapsed().min(LOOK.saturating_mul(2));
+            self.clock = Clock { quiet: self.clock.quiet + passed, waited: self.clock.waited + passed };
+            if let Some(breach) = self.look().await? {
+                return Ok(Some(breach));
+            }
+            if holds(self) {
+                break;
+            }
+        }
+        Ok(None)
+    }
+
+    /// Takes in what has happened, and does what is due.
+    async fn look(&mut self) -> anyhow::Result<Option<Breach>> {
+        let has_news = self.read()?;
+        if let Some(question) = self.tap.attend(0).await {
+            self.program.mark();
+            self.kill().await?;
+            self.tap.lose(question).await;
+            self.start()?;
+        }
+        let refused = rules::rights(self.trace.latest_notes());
+        match self.program.exit()? {
+            Some(how) if self.reference.is_none() && refused.is_none() => bail!(self.program.failure(&how)),
+            None if self.program.is_due() => self.kill().await.and_then(|()| self.start())?,
+            _ => {}
+        }
+        let endless = rules::endless(&self.trace, if has_news { self.trace.latest_changes() } else { &[] });
+        Ok(refused.or(endless).or(self.failed_command()?))
+    }
+
+    /// Reads the latest changes and notes. Returns whether something has changed.
+    fn read(&mut self) -> anyhow::Result<bool> {
+        let read = self.objects.read();
+        if let Some(failure) = &read.failure {
+            bail!("{failure}");
+        }
+        let (changes, notes) =
+            (read.changes.get(self.trace.changes.len()..).unwrap_or_default(), self.tap.take_notes());
+        // A node says from time to time that it is well.
+        let has_news = changes.iter().any(|change| change.kind != Kind::Node || change.user == self.trace.user);
+        let life = self.trace.notes.get(self.born..).unwrap_or_default();
+        let opened = watched(&notes);
+        let is_starting =
+            life.is_empty() && !notes.is_empty() || !opened.is_empty() && !opened.is_subset(&watched(life));
+        if has_news || is_starting {
+            self.clock.quiet = Duration::ZERO;
+        }
+        changes.iter().for_each(|change| change.apply(&mut self.state));
+        self.trace.changes.extend_from_slice(changes);
+        self.trace.notes.extend(notes);
+        Ok(has_news)
+    }
+
+    /// Notes the end of a user's command. One that fails does so again at each look.
+    fn failed_command(&mut self) -> anyhow::Result<Option<Breach>> {
+        let Some((process, line)) = &mut self.command else { return Ok(None) };
+        match process.ended()? {
+            None => Ok(None),
+            Some(0) => {
+                (self.command, self.clock.quiet) = (None, Duration::ZERO);
+                Ok(None)
+            }
+            Some(_) if self.reference.is_none() => bail!("\"{line}\" fails: {}", process.last_line()),
+            Some(_) => Ok(Some(Breach::of("same-end", line, format!("\"{line}\" fails: {}", process.last_line())))),
+        }
+    }
+}

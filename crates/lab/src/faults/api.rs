@@ -1,0 +1,324 @@
+//! What an apiserver may do to one of its clients: errors, lost answers, stale views. And the client's death at a write.
+
+use std::fmt::{self, Display};
+use std::time::Duration;
+
+use anyhow::{Context, bail};
+use clap::{Args, ValueEnum};
+use fastrand::Rng;
+use futures_util::future::join_all;
+use serde::{Deserialize, Serialize};
+use squall_api::duration;
+use squall_cluster::{MemberName, Role};
+use squall_process::faults::taps::Askers;
+use squall_referee::evidence::Receipt;
+
+use super::kind::{FaultKind, Injector, Track};
+use super::{Fault, Kill, Scene, Target, Victim};
+use crate::help::examples;
+use crate::tap::{self, Aim, Deed, Position, Side, Tap};
+
+/// The errors that an apiserver may give for a request that is in order.
+const ANSWERS: [i32; 5] = [409, 429, 500, 503, 504];
+const VERBS: [&str; 8] = ["get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"];
+/// The time that an apiserver has to tell its revision.
+const ASKING: Duration = Duration::from_millis(200);
+
+/// The fault, in a box: it has many more words than any other.
+pub type Api = Box<Requests>;
+
+/// Breaks the requests of one client, whichever apiserver they come to.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Args)]
+#[serde(rename_all = "camelCase", deny_unknown_fields, default)]
+#[command(after_help = examples(&[
+    "fault api --agent my-operator --answer 409 --kind Pod --for 30s",
+    "fault api --user system:serviceaccount:default:robot --watch hold --for 10s",
+    "fault api --of controller-leader --crash after --request 'POST pods #2'",
+]))]
+pub struct Requests {
+    /// The client, if it is a member: controller-leader, node-1...
+    #[arg(long, value_name = "VICTIM")]
+    of: Option<Target>,
+    /// The client's user
+    #[arg(long, default_value = "", hide_default_value = true)]
+    user: String,
+    /// A group that it is in
+    #[arg(long, default_value = "", hide_default_value = true)]
+    group: String,
+    /// A part of its user agent
+    #[arg(long, default_value = "", hide_default_value = true)]
+    agent: String,
+    /// Only requests with this verb: create, watch...
+    #[arg(long, default_value = "", hide_default_value = true)]
+    verb: String,
+    /// Only requests for this kind [default: all but Leases and events]
+    #[arg(long, default_value = "", hide_default_value = true)]
+    kind: String,
+    /// Only requests in this namespace
+    #[serde(rename = "namespace")]
+    #[arg(long = "in", value_name = "NAMESPACE", default_value = "", hide_default_value = true)]
+    place: String,
+    /// Only requests for the object of this name, or for those like web-*
+    #[serde(rename = "name")]
+    #[arg(long, default_value = "", hide_default_value = true)]
+    object: String,
+    /// Only the write with this number, from 1 on
+    #[arg(long, value_name = "NUMBER")]
+    write: Option<usize>,
+    /// Only this request, or from this event on: 'POST pods #2', 'EVENT pods #1'
+    #[arg(long)]
+    request: Option<Position>,
+    /// Kill the client before or after the write is done, and start it again
+    #[arg(long, value_enum)]
+    crash: Option<Side>,
+    /// Do the write, and break the connection
+    #[arg(long)]
+    lose_answer: bool,
+    /// Answer with this error: 409, 429, 500, 503, or 504 after the write is done
+    #[arg(long, value_name = "STATUS")]
+    answer: Option<i32>,
+    /// Delay each request, or with --verb watch each event
+    #[serde(with = "duration")]
+    #[arg(long, default_value = "0", hide_default_value = true, value_parser = duration::parse)]
+    delay: Duration,
+    /// Break its watches
+    #[arg(long, value_enum)]
+    watch: Option<Watches>,
+    /// Keep its watches so many revisions behind
+    #[arg(long, value_name = "REVISIONS")]
+    lag: Option<u64>,
+    /// Answer lists that accept any revision from one that is so much older
+    #[arg(long, value_name = "REVISIONS")]
+    older: Option<u64>,
+}
+
+/// What happens to watches.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "camelCase")]
+enum Watches {
+    /// They show nothing until the fault is healed, and then everything
+    Hold,
+    /// They show nothing until it is healed, and then end with 410
+    Skip,
+    /// They end with 410
+    Expire,
+    /// They end
+    Close,
+}
+
+impl FaultKind for Api {
+    const FORM: &'static str = "{of, request, crash, answer, watch, …}";
+    const EFFECT: &'static str = "Break the requests and the watches of one client, or kill it at a write";
+    const TRACK: Track = Track::Others;
+    const WEIGHT: u32 = 1;
+
+    fn injector(&self) -> Injector<'_> {
+        Injector::Api(self)
+    }
+
+    fn draw(random: &mut Rng) -> Self {
+        let answer = random.choice([None, Some(409), Some(429), Some(500)]).flatten();
+        let of = Some(Target::Members(Victim::All(Role::ControllerManager)));
+        Self::new(Requests {
+            of,
+            kind: "ReplicaSet".to_owned(),
+            verb: "update".to_owned(),
+            answer,
+            lose_answer: answer.is_none(),
+            ..Requests::default()
+        })
+    }
+}
+
+impl Requests {
+    /// Returns what happens, or what is wrong with the fault.
+    pub fn deed(&self) -> Result<Deed, String> {
+        let watch = self.watch.map(|watch| match watch {
+            Watches::Hold => Deed::Hold,
+            Watches::Skip => Deed::Skip,
+            Watches::Expire => Deed::Expire,
+            Watches::Close => Deed::Close,
+        });
+        let delay = (!self.delay.is_zero()).then_some(Deed::Delay(self.delay));
+        let (crash, lose) = (self.crash.map(Deed::Crash), self.lose_answer.then_some(Deed::LoseAnswer));
+        let (answer, lag, older) =
+            (self.answer.map(Deed::Answer), self.lag.map(Deed::Lag), self.older.map(Deed::Older));
+        let deeds: Vec<Deed> = [crash, lose, answer, delay, watch, lag, older].into_iter().flatten().collect();
+        let is_event = self.request.as_ref().map(|request| request.method == tap::EVENT);
+        let problem = match deeds[..] {
+            _ if self.of.is_none() && [&self.user, &self.group, &self.agent].iter().all(|word| word.is_empty()) => {
+                "say whose requests are broken: of, user, group or agent".to_owned()
+            }
+            _ if !self.verb.is_empty() && !VERBS.contains(&self.verb.as_str()) => {
+                format!("the verb {:?} is none of {}", self.verb, VERBS.join(", "))
+            }
+            _ if self.write == Some(0) || self.write.is_some() && self.request.is_some() => {
+                "name one position: a write from 1 on, or a request".to_owned()
+            }
+            [Deed::Crash(_)] if self.of.is_none() => "say who is killed: of".to_owned(),
+            [Deed::Answer(code)] if !ANSWERS.contains(&code) => format!("answer is one of {ANSWERS:?}, not {code}"),
+            [_] if (watch.is_some() || lag.is_some()) && (self.write.is_some() || is_event == Some(false)) => {
+                "a fault of watches begins at an event, like \"EVENT pods #2\"".to_owned()
+            }
+            [Deed::Crash(_) | Deed::LoseAnswer | Deed::Answer(_) | Deed::Older(_)] if is_event == Some(true) => {
+                "this happens to a request, like \"POST pods #2\", and not to an event".to_owned()
+            }
+            [deed] => return Ok(deed),
+            _ => "say one thing that happens: crash, loseAnswer, answer, delay, watch, lag or older".to_owned(),
+        };
+        Err(problem)
+    }
+
+    /// The command that it is about, if it names one.
+    pub(super) fn command(&self) -> Option<&str> {
+        match &self.of {
+            Some(Target::Command(name)) => Some(name),
+            Some(Target::Members(_)) | None => None,
+        }
+    }
+
+    async fn askers(&self, scene: &Scene<'_>) -> anyhow::Result<Askers> {
+        let mut askers = Askers { user: self.user.clone(), group: self.group.clone(), agent: self.agent.clone() };
+        match &self.of {
+            None => {}
+            Some(Target::Command(name)) => {
+                let known = scene.commands.askers(name).with_context(|| format!("no program was run as {name}"))?;
+                askers = Askers { agent: askers.agent, ..known };
+            }
+            Some(Target::Members(victim)) => match scene.members(victim).await?.as_slice() {
+                [MemberName { role: Role::ControllerManager, .. }, ..] => {
+                    "system:controllers".clone_into(&mut askers.group);
+                }
+                [MemberName { role: Role::Kubelet, index }] | [_, MemberName { role: Role::Kubelet, index }]
+                    if !matches!(victim, Victim::All(_)) =>
+                {
+                    askers.user = format!("system:node:node-{index}");
+                }
+                [MemberName { role: Role::Kubelet | Role::Crowd, .. }, ..] => {
+                    "system:nodes".clone_into(&mut askers.group);
+                }
+                _ => bail!("{victim} is no client of the apiservers; name controller-managers, a node or a command"),
+            },
+        }
+        Ok(askers)
+    }
+
+    /// Puts it in force.
+    pub(super) async fn inject(&self, scene: &Scene<'_>) -> anyhow::Result<Tapped> {
+        let deed = self.deed().map_err(anyhow::Error::msg)?;
+        let askers = self.askers(scene).await?;
+        let (verb, kind, namespace, name) =
+            (self.verb.clone(), self.kind.clone(), self.place.clone(), self.object.clone());
+        let (write, request) = (self.write, self.request.clone());
+        let aim = Aim::new(deed, tap::Target { verb, kind, namespace, name, group: String::new(), write, request });
+        let needs_revision = aim.needs_revision();
+        let at = if needs_revision { revision(scene).await } else { 0 };
+        let tap = Tap::open(&*scene.cluster.lock().await, &askers).await?;
+        tap.aim(aim, at).await;
+        Ok(Tapped { tap, of: self.of.clone(), needs_revision, trouble: None })
+    }
+}
+
+/// The latest revision that an apiserver has.
+async fn revision(scene: &Scene<'_>) -> u64 {
+    let (client, endpoints) = (scene.client.with_deadline(ASKING), scene.client.endpoints());
+    let answers = join_all(endpoints.iter().map(|endpoint| client.member_status(endpoint))).await;
+    answers.into_iter().flatten().map(|status| status.revision).max().unwrap_or(0)
+}
+
+/// A fault at the API in force.
+pub struct Tapped {
+    tap: Tap,
+    of: Option<Target>,
+    needs_revision: bool,
+    /// Why the client could not be killed, or started again.
+    trouble: Option<String>,
+}
+
+impl Tapped {
+    /// The client, if it is a process of the lab.
+    pub(super) fn victims(&self) -> Vec<String> {
+        self.of.iter().map(Target::to_string).collect()
+    }
+
+    /// Does what is due now.
+    pub(super) async fn attend(&mut self, scene: &Scene<'_>) {
+        let revision = if self.needs_revision { revision(scene).await } else { 0 };
+        let (Some(question), Some(victim)) = (self.tap.attend(revision).await, self.of.clone()) else { return };
+        let killed = Box::pin(Fault::Kill(Kill::from(victim)).inject("", scene)).await;
+        self.tap.lose(question).await;
+        self.trouble = match async { Box::pin(killed?.heal(scene)).await }.await {
+            Ok(receipt) => receipt.failed.then_some(receipt.text),
+            Err(error) => Some(format!("{error:#}")),
+        };
+    }
+
+    /// Heals it.
+    pub(super) async fn heal(mut self, scene: &Scene<'_>) -> Receipt {
+        self.attend(scene).await;
+        let aim = self.tap.heal().await;
+        self.tap.close().await;
+        match (self.trouble, aim.as_ref().map(Aim::bites)) {
+            (Some(trouble), _) => Receipt::failed(trouble),
+            (None, Some((1, first))) => Receipt { bit: true, failed: false, text: format!("at {first}") },
+            (None, Some((bites @ 2.., first))) => {
+                Receipt { bit: true, failed: false, text: format!("{bites} times, first at {first}") }
+            }
+            (None, _) => Receipt { bit: false, failed: false, text: "no such request came".to_owned() },
+        }
+    }
+}
+
+impl Display for Requests {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let named =
+            [self.of.as_ref().map(Target::to_string).unwrap_or_default(), self.user.clone(), self.group.clone()];
+        let who = named.iter().find(|word| !word.is_empty()).unwrap_or(&self.agent);
+        match self.deed() {
+            Ok(Deed::Crash(Side::Before)) => write!(f, "{who} crashes before a write")?,
+            Ok(Deed::Crash(Side::After)) => write!(f, "{who} crashes after a write")?,
+            Ok(Deed::LoseAnswer) => write!(f, "{who} gets no answer")?,
+            Ok(Deed::Answer(code)) => write!(f, "{who} gets {code}")?,
+            Ok(Deed::Delay(time)) => write!(f, "{who} waits {}", duration::format(time))?,
+            Ok(Deed::Hold) => write!(f, "the watches of {who} are held")?,
+            Ok(Deed::Skip) => write!(f, "the watches of {who} skip changes")?,
+            Ok(Deed::Expire) => write!(f, "the watches of {who} expire")?,
+            Ok(Deed::Close) => write!(f, "the watches of {who} are closed")?,
+            Ok(Deed::Lag(by)) => write!(f, "the watches of {who} lag by {by} revisions")?,
+            Ok(Deed::Older(_) | Deed::Rewind(_)) => write!(f, "{who} gets older lists")?,
+            Err(_) => write!(f, "the requests of {who} are broken")?,
+        }
+        let position = self.request.as_ref().map(Position::to_string).or(self.write.map(|it| format!("write {it}")));
+        let words = [&self.verb, &self.kind, &self.place, &self.object].into_iter().chain(&position);
+        let words: Vec<&str> = words.map(String::as_str).filter(|word| !word.is_empty()).collect();
+        if words.is_empty() { Ok(()) } else { write!(f, " ({})", words.join(" ")) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::manifest;
+
+    use super::*;
+
+    #[test]
+    fn a_fault_says_whom_it_is_for_and_one_thing_that_can_happen() {
+        let read =
+            |text: &str| manifest::typed::<Api>(text).map_err(|mistake| mistake.in_file("")).and_then(|api| api.deed());
+        assert_eq!(read("{of: command mine, crash: after, write: 3}"), Ok(Deed::Crash(Side::After)));
+        assert_eq!(read("{user: robot, watch: skip, request: 'EVENT pods #2'}"), Ok(Deed::Skip));
+        for (text, expected) in [
+            ("{answer: 500}", "say whose"),
+            ("{user: robot}", "say one thing"),
+            ("{user: robot, answer: 500, loseAnswer: true}", "say one thing"),
+            ("{user: robot, answer: 404}", "not 404"),
+            ("{user: robot, crash: before}", "who is killed"),
+            ("{user: robot, answer: 500, verb: POST}", "none of get"),
+            ("{user: robot, answer: 500, write: 0}", "one position"),
+            ("{user: robot, watch: hold, write: 2}", "begins at an event"),
+            ("{user: robot, answer: 500, request: EVENT pods}", "not to an event"),
+        ] {
+            assert!(read(text).unwrap_err().contains(expected), "{text}: {:?}", read(text));
+        }
+    }
+}

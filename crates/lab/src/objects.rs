@@ -1,0 +1,158 @@
+//! Objects of every kind, those that users define among them, as JSON: every change from the journal, and the latest state.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+
+use anyhow::{Context, bail};
+use parking_lot::{Mutex, MutexGuard};
+use serde_json::Value;
+use squall_api::kinds::CustomName;
+use squall_api::{Kind, Object};
+use squall_client::Client;
+use squall_process::journal::{self, Step};
+use tokio::task::JoinSet;
+
+use crate::tap::LEADER;
+
+/// They change by the clock.
+const LEFT_OUT: [&str; 3] = ["events", "events.events.k8s.io", "leases.coordination.k8s.io"];
+
+/// The objects that exist, by their keys in the store.
+pub type State = BTreeMap<Arc<str>, Change>;
+
+/// A change of an object.
+#[derive(Debug, Clone)]
+pub struct Change {
+    /// The revision that it made.
+    pub revision: u64,
+    /// When it was read.
+    pub at: Instant,
+    /// `pods/default/web`.
+    pub key: Arc<str>,
+    /// The kind of the object.
+    pub kind: Kind,
+    /// The object afterwards, or before it went.
+    pub object: Arc<Value>,
+    /// Whether it went.
+    pub is_gone: bool,
+    /// Whether it came.
+    pub is_new: bool,
+    /// The writer; empty for what was there at the beginning.
+    pub user: String,
+}
+
+impl Change {
+    /// Returns a text of its object's metadata, such as `name`; empty if there is none.
+    #[must_use]
+    pub fn meta(&self, field: &str) -> &str {
+        squall_api::manifest::meta(&self.object, field)
+    }
+
+    /// Makes a state the one after this change.
+    pub fn apply(&self, state: &mut State) {
+        match self.is_gone {
+            true => state.remove(&self.key),
+            false => state.insert(self.key.clone(), self.clone()),
+        };
+    }
+}
+
+/// All that has been read.
+#[derive(Debug, Default)]
+pub struct Read {
+    /// The changes, in order.
+    pub changes: Vec<Change>,
+    /// The state after them.
+    pub state: State,
+    /// The revision that the journal has come to.
+    pub revision: u64,
+    /// Why it is not read any further, if so.
+    pub failure: Option<String>,
+    /// The kinds that users have defined, by their collections.
+    defined: BTreeMap<String, Kind>,
+}
+
+/// Follows the journal until it is dropped.
+pub struct Objects {
+    read: Arc<Mutex<Read>>,
+    _task: JoinSet<()>,
+}
+
+impl Objects {
+    /// Begins to read the journal from its beginning.
+    #[must_use]
+    pub fn follow(client: &Client) -> Self {
+        let (read, mut task, client) = (Arc::<Mutex<Read>>::default(), JoinSet::new(), client.clone());
+        let shared = read.clone();
+        task.spawn(async move {
+            let Err(error) = follow(&client, &shared).await;
+            shared.lock().failure = Some(format!("reading the journal: {error:#}"));
+        });
+        Self { read, _task: task }
+    }
+
+    /// Returns what has been read. Nothing more is read meanwhile.
+    pub fn read(&self) -> MutexGuard<'_, Read> {
+        self.read.lock()
+    }
+}
+
+async fn follow(client: &Client, read: &Mutex<Read>) -> anyhow::Result<std::convert::Infallible> {
+    let mut journal = client.journal(0, true);
+    loop {
+        let step = journal.next().await?.context("it has ended")?;
+        let mut read = read.lock();
+        match step {
+            Step::Missing(revisions) if read.revision > 0 => bail!("it lacks the revisions {revisions:?}"),
+            Step::Missing(_) => {}
+            Step::State => {
+                for (key, value) in journal.player().values() {
+                    let (key, value, author) = (key.clone(), Some(value.clone()), Default::default());
+                    read.take(journal::Change { revision: 0, key, previous: None, value, author })?;
+                }
+            }
+            Step::Changed(change) => read.take(*change)?,
+        }
+        read.revision = journal.player().revision().unwrap_or(0);
+    }
+}
+
+impl Read {
+    fn take(
+        &mut self,
+        journal::Change { revision, key, previous, value, author }: journal::Change,
+    ) -> anyhow::Result<()> {
+        let (is_gone, is_new) = (value.is_none(), previous.is_none());
+        let (Some(kind), Some(stored)) = (self.kind_of(&key), value.or(previous)) else { return Ok(()) };
+        let mut object = Object::decode(kind, &stored.bytes).with_context(|| key.to_string())?;
+        if object.meta().annotations.contains_key(LEADER) {
+            return Ok(());
+        }
+        object.meta_mut().managed_fields.clear();
+        if let Object::CustomResourceDefinition(definition) = &object {
+            let (spec, names) = (&definition.spec, &definition.spec.names);
+            let stored = spec.versions.iter().find(|version| version.storage);
+            let kind = Kind::of_custom(&CustomName {
+                group: spec.group.clone(),
+                version: stored.map(|version| version.name.clone()).unwrap_or_default(),
+                kind: names.kind.clone(),
+                plural: names.plural.clone(),
+                singular: names.singular.clone(),
+                is_namespaced: spec.scope == "Namespaced",
+            });
+            self.defined.extend(kind.map(|kind| (definition.metadata.name.clone(), kind)));
+        }
+        let (at, object, user) = (Instant::now(), Arc::new(object.to_json()), author.user);
+        let change = Change { revision, at, key, kind, object, is_gone, is_new, user };
+        change.apply(&mut self.state);
+        self.changes.push(change);
+        Ok(())
+    }
+
+    fn kind_of(&self, key: &str) -> Option<Kind> {
+        let collection = key.split_once('/').map(|(collection, _)| collection).filter(|it| !LEFT_OUT.contains(it))?;
+        let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
+        Kind::find(group, plural).map(Kind::stored).or_else(|| self.defined.get(collection).copied())
+    }
+}

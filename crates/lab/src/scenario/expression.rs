@@ -1,0 +1,121 @@
+//! Expressions in CEL about objects, and the condition that counts objects of any kind by one.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Display};
+
+use serde::{Deserialize, Serialize};
+use squall_api::cel::{Failure, Program, Value, Variable};
+
+use super::condition::{Seen, said};
+use super::count::Count;
+use crate::objects::Change;
+
+/// The most that an evaluation may cost (Kubernetes: for all rules of one object).
+const BUDGET: u64 = 10_000_000;
+/// The variables.
+const NAMES: [&str; 4] = ["object", "oldObject", "objects", "history"];
+
+/// An expression that is true or false.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub struct Expression {
+    text: String,
+    program: Program,
+}
+
+impl Expression {
+    /// Evaluates it. `value` is asked for the variables that it uses.
+    pub fn holds(&self, value: impl Fn(&str) -> Value) -> Result<bool, String> {
+        let used = NAMES.into_iter().filter(|name| self.program.uses(name));
+        match self.program.eval(used.map(|name| (name, value(name))).collect(), BUDGET).0 {
+            Ok(Value::Bool(holds)) => Ok(holds),
+            Ok(_) => Err("it is neither true nor false".to_owned()),
+            Err(Failure::Error(text)) => Err(text),
+            Err(Failure::OutOfBudget) => Err("it costs too much".to_owned()),
+        }
+    }
+}
+
+impl TryFrom<String> for Expression {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        let program = Program::compile(&text, NAMES.map(Variable::any).to_vec())?;
+        match program.is_condition() || program.is_any() {
+            true => Ok(Self { text, program }),
+            false => Err(format!("{text:?} is a {}, and not true or false", program.kind())),
+        }
+    }
+}
+
+impl From<Expression> for String {
+    fn from(expression: Expression) -> Self {
+        expression.text
+    }
+}
+
+impl PartialEq for Expression {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for Expression {}
+
+impl Display for Expression {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+/// Objects of any kind, in the arm's namespace or in none.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct ObjectsAre {
+    /// `Box`, or `boxes`.
+    kind: String,
+    name: Option<String>,
+    #[serde(default)]
+    labels: BTreeMap<String, String>,
+    /// True of the counted ones, each as `object`.
+    #[serde(rename = "where")]
+    test: Option<Expression>,
+    #[serde(default = "some")]
+    count: Count,
+}
+
+const fn some() -> Count {
+    Count::AtLeast(1)
+}
+
+impl ObjectsAre {
+    /// Checks the condition; the error describes the actual state.
+    pub(super) fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
+        let state = seen.objects.ok_or("the objects have not been read yet")?;
+        let is_meant = |found: &&Change| {
+            let (info, labels) = (found.kind.info(), &found.object["metadata"]["labels"]);
+            (self.kind.eq_ignore_ascii_case(info.kind) || self.kind == info.plural)
+                && ["", seen.namespace].contains(&found.meta("namespace"))
+                && self.name.as_ref().is_none_or(|name| name == found.meta("name"))
+                && self.labels.iter().all(|(key, value)| labels[key].as_str() == Some(value))
+        };
+        // An object without the field that is asked for, such as a status, does not count.
+        let test = |found: &Change| self.test.as_ref().map_or(Ok(true), |it| it.holds(|_| Value::from(&*found.object)));
+        let results: Vec<Result<bool, String>> = state.values().filter(is_meant).map(test).collect();
+        let number = results.iter().filter(|result| **result == Ok(true)).count();
+        said(self.count.holds(i64::try_from(number).unwrap_or(i64::MAX)), || {
+            let problem = results.iter().find_map(|result| result.as_ref().err());
+            let problem = problem.map(|problem| format!(" ({problem})")).unwrap_or_default();
+            format!("found {number} such among {} {}{problem}", results.len(), self.kind)
+        })
+    }
+}
+
+impl Display for ObjectsAre {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.count, self.kind)?;
+        self.name.iter().try_for_each(|name| write!(f, " {name}"))?;
+        self.labels.iter().try_for_each(|(key, value)| write!(f, " with {key}={value}"))?;
+        self.test.iter().try_for_each(|test| write!(f, " where {test}"))
+    }
+}

@@ -1,0 +1,330 @@
+//! Decides what a fault at the API does to each step of a request. Pure.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use clap::ValueEnum;
+use serde::{Deserialize, Serialize};
+use squall_process::faults::taps::{Call, Stage, Step, Verdict};
+
+use super::position::{EVENT, Position, is_bookkeeping, is_named, is_write};
+
+/// The status of a revision that is gone, of a conflict, and of a request that took too long.
+const GONE: i32 = 410;
+const CONFLICT: i32 = 409;
+const TIMEOUT: i32 = 504;
+
+/// A side of a write.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
+#[serde(rename_all = "camelCase")]
+pub enum Side {
+    /// The write is not done.
+    Before,
+    /// It is done, and its answer has not come.
+    After,
+}
+
+/// What happens to a client.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Deed {
+    /// It is killed at a write.
+    Crash(Side),
+    /// Its request is done, and the connection breaks.
+    LoseAnswer,
+    /// It gets an error with this status. With 504, its write is done all the same.
+    Answer(i32),
+    /// Its request, or each event of its watch, waits so long.
+    Delay(Duration),
+    /// Its watches show nothing more until the fault is healed.
+    Hold,
+    /// Likewise, and then they end with 410: what came meanwhile is never seen.
+    Skip,
+    /// Its watches end with 410.
+    Expire,
+    /// Its watches end without a word.
+    Close,
+    /// Its watches stay so many revisions behind the store.
+    Lag(u64),
+    /// Its lists of any revision are so many revisions old.
+    Older(u64),
+    /// They are of this revision, and so are its watches until the fault is healed.
+    Rewind(u64),
+}
+
+/// Which of a client's requests are meant. What is empty fits all.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Target {
+    /// As in a role: `create`.
+    pub verb: String,
+    /// `Pod`, or `pods`.
+    pub kind: String,
+    /// The namespace of the object.
+    pub namespace: String,
+    /// Its name, or its beginning with `*`.
+    pub name: String,
+    /// A group that the client is in.
+    pub group: String,
+    /// The number of a write among those that fit.
+    pub write: Option<usize>,
+    /// A position among those that fit.
+    pub request: Option<Position>,
+}
+
+/// What a step waits for.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Until {
+    Time(Duration),
+    Revision(u64),
+    Healed,
+    Crashed,
+}
+
+/// The decision about a step.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(super) enum Decision {
+    Rule(Option<Verdict>),
+    Wait(Until),
+}
+
+const PASS: Decision = Decision::Rule(None);
+
+/// A fault in force, and what it has seen.
+#[derive(Debug)]
+pub struct Aim {
+    deed: Deed,
+    target: Target,
+    /// The requests or changes so far that count for the position.
+    counted: usize,
+    /// The revisions of the counted events: several watches may show the same.
+    events: BTreeSet<u64>,
+    /// The revision of the event at the position, once it has come.
+    since: Option<u64>,
+    /// The requests whose answers are to be broken, each with its apiserver.
+    chosen: BTreeSet<(usize, u64)>,
+    bites: usize,
+    first: String,
+}
+
+impl Aim {
+    /// A fault that has not seen anything yet.
+    #[must_use]
+    pub fn new(deed: Deed, target: Target) -> Self {
+        let (events, chosen) = Default::default();
+        Self { deed, target, counted: 0, events, since: None, chosen, bites: 0, first: String::new() }
+    }
+
+    /// How often it took effect, and the first time in words.
+    #[must_use]
+    pub fn bites(&self) -> (usize, &str) {
+        (self.bites, &self.first)
+    }
+
+    /// Whether it goes by the revision of the store.
+    #[must_use]
+    pub const fn needs_revision(&self) -> bool {
+        matches!(self.deed, Deed::Lag(_) | Deed::Older(_))
+    }
+
+    /// Whether watches that are open have to ask.
+    pub(super) const fn ends_watches(&self) -> bool {
+        matches!(self.deed, Deed::Expire | Deed::Close) && self.target.request.is_none()
+    }
+
+    /// The verdict on what still waits when it is healed.
+    pub(super) fn at_last(&self) -> Option<Verdict> {
+        (self.deed == Deed::Skip).then_some(Verdict::Answer(GONE))
+    }
+
+    /// Decides about a step at an apiserver. `revision` is that of the store.
+    pub(super) fn decide(&mut self, member: usize, step: &Step, revision: u64) -> Decision {
+        let (Some(call), Some(position)) = (&step.call, Position::of(step)) else { return PASS };
+        let decision = match step.stage() {
+            Stage::Done if self.chosen.remove(&(member, call.id)) => self.after(step),
+            _ if !self.fits(call, step, &position) => PASS,
+            Stage::Asked => self.asked(member, call, &position, revision),
+            Stage::Event => self.event(step, &position, revision),
+            Stage::Open if self.ends_watches() => self.end(),
+            Stage::Open | Stage::Done | Stage::Initial => PASS,
+        };
+        if decision != PASS {
+            self.bites = self.bites.saturating_add(1);
+            if self.first.is_empty() {
+                self.first = format!("{position} of {}", call.user);
+            }
+        }
+        decision
+    }
+
+    fn fits(&self, call: &Call, step: &Step, position: &Position) -> bool {
+        let Target { verb, kind, namespace, name, group, request, .. } = &self.target;
+        let is_kind = kind.eq_ignore_ascii_case(&call.kind) || *kind == call.plural;
+        let is_requested = request.as_ref().is_some_and(|request| request.resource == position.resource);
+        let object = step.objects.first().filter(|_| step.stage() == Stage::Event);
+        let (its_namespace, its_name) = object.map_or((&call.namespace, &call.name), |it| (&it.namespace, &it.name));
+        (verb.is_empty() || *verb == call.verb)
+            && (is_kind || kind.is_empty() && (is_requested || !is_bookkeeping(call)))
+            && (namespace.is_empty()
+                || namespace == its_namespace
+                || step.stage() == Stage::Open && its_namespace.is_empty())
+            && (is_named(name, its_name) || is_named(name, &position.name))
+            && (group.is_empty() || call.groups.contains(group))
+    }
+
+    /// Counts a request or an event, and returns whether it is at the position.
+    fn is_at_position(&mut self, position: &Position, is_write: bool) -> bool {
+        let (counts, number) = match (&self.target.request, self.target.write) {
+            (Some(request), _) => (request.counts(position), request.number),
+            (None, Some(number)) => (is_write, Some(number)),
+            (None, None) => (true, None),
+        };
+        self.counted = self.counted.saturating_add(counts.into());
+        counts && number.is_none_or(|number| number == self.counted)
+    }
+
+    fn asked(&mut self, member: usize, call: &Call, position: &Position, revision: u64) -> Decision {
+        let is_about_events = self.target.request.as_ref().is_some_and(|request| request.method == EVENT);
+        if is_about_events || !self.is_at_position(position, is_write(call)) {
+            return PASS;
+        }
+        let older = |revision| if call.version == "0" { Decision::Rule(Some(Verdict::Older(revision))) } else { PASS };
+        match self.deed {
+            Deed::Crash(_) if !is_write(call) || self.bites > 0 => PASS,
+            Deed::Crash(Side::Before) => Decision::Wait(Until::Crashed),
+            Deed::Answer(TIMEOUT) if !is_write(call) => Decision::Rule(Some(Verdict::Answer(TIMEOUT))),
+            Deed::LoseAnswer if !is_write(call) && self.target.verb.is_empty() && self.target.request.is_none() => PASS,
+            Deed::Crash(Side::After) | Deed::LoseAnswer | Deed::Answer(TIMEOUT) => {
+                self.chosen.insert((member, call.id));
+                PASS
+            }
+            Deed::Answer(CONFLICT) if !may_conflict(call) => PASS,
+            Deed::Answer(code) => Decision::Rule(Some(Verdict::Answer(code))),
+            Deed::Delay(time) => Decision::Wait(Until::Time(time)),
+            Deed::Older(by) => older(revision.saturating_sub(by).max(1)),
+            Deed::Rewind(to) => older(to),
+            Deed::Hold | Deed::Skip | Deed::Expire | Deed::Close | Deed::Lag(_) => PASS,
+        }
+    }
+
+    fn after(&self, step: &Step) -> Decision {
+        match self.deed {
+            Deed::Crash(_) if self.bites > 0 => PASS,
+            Deed::Crash(_) => Decision::Wait(Until::Crashed),
+            // A refusal comes in time.
+            Deed::Answer(_) if step.code >= 400 => PASS,
+            Deed::Answer(code) => Decision::Rule(Some(Verdict::Answer(code))),
+            _ => Decision::Rule(Some(Verdict::Lose(true))),
+        }
+    }
+
+    fn event(&mut self, step: &Step, position: &Position, revision: u64) -> Decision {
+        let changed = step.objects.first().map_or(0, |object| object.revision);
+        if self.target.request.is_some() || self.target.write.is_some() {
+            let is_its_kind = self.target.request.as_ref().is_some_and(|it| it.resource == position.resource);
+            if self.since.is_none()
+                && is_its_kind
+                && self.events.insert(changed)
+                && self.is_at_position(position, false)
+            {
+                self.since = Some(changed);
+            }
+            let is_once = matches!(self.deed, Deed::Expire | Deed::Close);
+            if !is_its_kind || self.since.is_none_or(|since| changed < since) || is_once && self.bites > 0 {
+                return PASS;
+            }
+        }
+        match self.deed {
+            Deed::Hold | Deed::Skip => Decision::Wait(Until::Healed),
+            // Only a watch that goes on from an older list shows what has happened before.
+            Deed::Rewind(_) if self.bites > 0 => Decision::Wait(Until::Healed),
+            Deed::Delay(time) if self.target.verb == "watch" || self.since.is_some() => {
+                Decision::Wait(Until::Time(time))
+            }
+            Deed::Lag(by) if changed.saturating_add(by) > revision => {
+                Decision::Wait(Until::Revision(changed.saturating_add(by)))
+            }
+            Deed::Expire | Deed::Close if self.since.is_some() => self.end(),
+            _ => PASS,
+        }
+    }
+
+    fn end(&self) -> Decision {
+        Decision::Rule(Some(if self.deed == Deed::Expire { Verdict::Answer(GONE) } else { Verdict::Lose(true) }))
+    }
+}
+
+/// Kubernetes: only a write that names the version that it expects is refused because the object has changed.
+pub(crate) fn may_conflict(call: &Call) -> bool {
+    let names_version = String::from_utf8_lossy(&call.body).contains("\"resourceVersion\"");
+    matches!(call.verb.as_str(), "update" | "patch") && names_version
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_process::faults::taps::Sighting;
+
+    use super::*;
+
+    /// The steps of a client: each a stage, a verb, a kind, a name, and the revision of its object.
+    const STEPS: [(Stage, &str, &str, &str, u64); 12] = [
+        (Stage::Asked, "list", "Pod", "", 0),
+        (Stage::Asked, "update", "Lease", "lock", 0),
+        (Stage::Asked, "create", "Pod", "a", 0),
+        (Stage::Done, "create", "Pod", "a", 0),
+        (Stage::Event, "watch", "Pod", "a", 7),
+        (Stage::Event, "watch", "Pod", "a", 7),
+        (Stage::Asked, "update", "Box", "one", 0),
+        (Stage::Done, "update", "Box", "one", 0),
+        (Stage::Event, "watch", "Box", "one", 8),
+        (Stage::Asked, "create", "Pod", "b", 0),
+        (Stage::Event, "watch", "Pod", "b", 9),
+        (Stage::Open, "watch", "Pod", "", 0),
+    ];
+
+    /// Returns the numbers of the steps that do not simply pass.
+    fn hit(deed: Deed, target: Target) -> Vec<usize> {
+        let mut aim = Aim::new(deed, target);
+        let decisions = STEPS.iter().enumerate().filter(|(_, (stage, verb, kind, name, revision))| {
+            let call = Call {
+                id: name.len() as u64,
+                verb: (*verb).to_owned(),
+                group: if *kind == "Lease" { "coordination.k8s.io".to_owned() } else { String::new() },
+                kind: (*kind).to_owned(),
+                plural: format!("{}s", kind.to_lowercase()),
+                name: if *verb == "watch" { String::new() } else { (*name).to_owned() },
+                version: "0".to_owned(),
+                body: br#"{"metadata": {"resourceVersion": "1"}}"#.as_slice().into(),
+                ..Call::default()
+            };
+            let objects = vec![Sighting { name: (*name).to_owned(), revision: *revision, ..Sighting::default() }];
+            aim.decide(0, &Step { call: Some(call), stage: (*stage).into(), objects, ..Step::default() }, 10) != PASS
+        });
+        decisions.map(|(number, _)| number).collect()
+    }
+
+    #[test]
+    fn each_deed_hits_the_steps_that_a_real_apiserver_could_break() {
+        let all = Target::default;
+        let at = |text: &str| Target { request: Some(text.parse().unwrap()), ..all() };
+        let cases = [
+            (Deed::Crash(Side::Before), all(), vec![2]),
+            (Deed::Crash(Side::After), Target { write: Some(2), ..all() }, vec![7]),
+            (Deed::Crash(Side::Before), at("POST pods #2"), vec![9]),
+            (Deed::LoseAnswer, at("POST pods a"), vec![3]),
+            (Deed::Answer(409), all(), vec![6]),
+            (Deed::Answer(500), all(), vec![0, 2, 6, 9]),
+            (Deed::Answer(503), Target { kind: "Lease".to_owned(), ..all() }, vec![1]),
+            (Deed::Answer(504), Target { name: "o*".to_owned(), ..all() }, vec![7]),
+            (Deed::Answer(429), Target { group: "others".to_owned(), ..all() }, vec![]),
+            (Deed::Hold, Target { kind: "pods".to_owned(), ..all() }, vec![4, 5, 10]),
+            (Deed::Skip, at("EVENT pods #2"), vec![10]),
+            (Deed::Lag(2), all(), vec![10]),
+            (Deed::Expire, all(), vec![11]),
+            (Deed::Close, at("EVENT pods #1"), vec![4]),
+            (Deed::Older(3), Target { verb: "list".to_owned(), ..all() }, vec![0]),
+            (Deed::Delay(Duration::from_secs(1)), Target { verb: "watch".to_owned(), ..all() }, vec![4, 5, 8, 10]),
+        ];
+        for (deed, target, expected) in cases {
+            assert_eq!(hit(deed, target.clone()), expected, "{deed:?} {target:?}");
+        }
+    }
+}

@@ -1,0 +1,115 @@
+//! An operator, written with `kube`, that makes the classic mistake which its argument names, or none. `squall explore` has to
+//! find each (`tests/explore.rs`).
+//!
+//! A Herd has one key, as many members as its size, and a migration for each version that it has had. All are config maps.
+
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+use futures_util::StreamExt;
+use k8s_openapi::api::core::v1::ConfigMap;
+use kube::api::{Api, ObjectMeta, Patch, PatchParams, PostParams};
+use kube::runtime::controller::{Action, Controller};
+use kube::runtime::reflector::{self, Store};
+use kube::runtime::{WatchStreamExt, watcher};
+use kube::{Client, CustomResource, Resource, ResourceExt};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// What users want.
+#[derive(CustomResource, Debug, Clone, Serialize, Deserialize, JsonSchema)]
+#[kube(group = "example.com", version = "v1", kind = "Herd", namespaced, status = "HerdStatus")]
+struct HerdSpec {
+    size: usize,
+    version: usize,
+}
+
+/// What has been done.
+#[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+struct HerdStatus {
+    key: String,
+    version: usize,
+}
+
+struct Herder {
+    mistake: String,
+    herds: Api<Herd>,
+    maps: Api<ConfigMap>,
+    cache: Store<ConfigMap>,
+}
+
+impl Herder {
+    /// Creates a child. With a number it has a name of its own, so that it is created only once.
+    async fn child(&self, herd: &Herd, part: &str, number: Option<usize>) -> kube::Result<String> {
+        let beginning = format!("{}-{part}-", herd.name_any());
+        let name = number.map(|number| format!("{beginning}{number}"));
+        let metadata = ObjectMeta {
+            generate_name: name.is_none().then_some(beginning),
+            name: name.clone(),
+            labels: Some([("part".to_owned(), part.to_owned())].into()),
+            owner_references: herd.controller_owner_ref(&()).filter(|_| self.mistake != "no-owner").map(|it| vec![it]),
+            ..ObjectMeta::default()
+        };
+        match self.maps.create(&PostParams::default(), &ConfigMap { metadata, ..ConfigMap::default() }).await {
+            Err(kube::Error::Api(status)) if status.is_already_exists() => Ok(name.unwrap_or_default()),
+            created => Ok(created?.name_any()),
+        }
+    }
+
+    async fn record(&self, herd: &Herd, status: serde_json::Value) -> kube::Result<()> {
+        let patch = Patch::Merge(json!({"status": status}));
+        self.herds.patch_status(&herd.name_any(), &PatchParams::default(), &patch).await.map(drop)
+    }
+
+    async fn reconcile(&self, name: &str) -> kube::Result<Action> {
+        let Some(herd) = self.herds.get_opt(name).await? else { return Ok(Action::await_change()) };
+        let status = herd.status.clone().unwrap_or_default();
+        // Whoever creates first and records afterwards forgets, if anything comes between.
+        if status.key.is_empty() {
+            let key = self.child(&herd, "key", (self.mistake != "records-late").then_some(0)).await?;
+            self.record(&herd, json!({"key": key})).await?;
+        }
+        // A cache may not show what was created a moment ago.
+        let is_member = |map: &&Arc<ConfigMap>| map.labels().get("part").is_some_and(|part| part == "member");
+        for number in self.cache.state().iter().filter(is_member).count()..herd.spec.size {
+            self.child(&herd, "member", (self.mistake != "trusts-cache").then_some(number)).await?;
+        }
+        // Nobody sees every version.
+        if herd.spec.version > status.version {
+            let first = if self.mistake == "sees-all" { herd.spec.version } else { status.version + 1 };
+            for version in first..=herd.spec.version {
+                self.child(&herd, "migration", Some(version)).await?;
+            }
+            self.record(&herd, json!({"version": herd.spec.version})).await?;
+        }
+        // Each change of the status calls for the next.
+        if self.mistake == "notes-the-time" {
+            self.record(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
+        }
+        Ok(Action::await_change())
+    }
+}
+
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> kube::Result<()> {
+    let client = Client::try_default().await?;
+    let (herds, maps): (Api<Herd>, Api<ConfigMap>) =
+        (Api::default_namespaced(client.clone()), Api::default_namespaced(client));
+    let (cache, writer) = reflector::store();
+    let changes = watcher(maps.clone(), watcher::Config::default()).default_backoff().reflect(writer);
+    tokio::spawn(changes.for_each(|_| std::future::ready(())));
+    cache.wait_until_ready().await.ok();
+    let herder = Herder { mistake: std::env::args().nth(1).unwrap_or_default(), herds: herds.clone(), maps, cache };
+    let reconcile = |herd: Arc<Herd>, herder: Arc<Herder>| async move {
+        // It takes its time, as one that talks to other systems does. That hides the stale cache on a good day.
+        tokio::time::sleep(Duration::from_millis(if herder.mistake == "trusts-cache" { 200 } else { 0 })).await;
+        herder.reconcile(&herd.name_any()).await
+    };
+    Controller::new(herds, watcher::Config::default())
+        .run(reconcile, |_, _, _| Action::requeue(Duration::from_millis(100)), Arc::new(herder))
+        .for_each(|_| std::future::ready(()))
+        .await;
+    Ok(())
+}

@@ -1,0 +1,167 @@
+//! `squall explore` on an operator that makes one classic mistake at a time (`examples/herder.rs`), and faults at the API in a
+//! scenario.
+
+#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+
+use std::path::PathBuf;
+
+use serde_json::Value;
+use squall_tests::Ctl;
+use tokio::sync::Mutex;
+
+const DEFINITION: &str = "
+apiVersion: apiextensions.k8s.io/v1
+kind: CustomResourceDefinition
+metadata: {name: herds.example.com}
+spec:
+  group: example.com
+  scope: Namespaced
+  names: {kind: Herd, plural: herds}
+  versions:
+  - name: v1
+    served: true
+    storage: true
+    subresources: {status: {}}
+    schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}
+";
+const HERD: &str = "{apiVersion: example.com/v1, kind: Herd, metadata: {name: one}, spec: {size: 2, version: 0}}";
+const STEPS: &str = r#"
+before: [apply -f crd.yaml]
+steps:
+- apply -f herd.yaml
+- patch herd one --type=merge -p '{"spec":{"version":1}}'
+- patch herd one --type=merge -p '{"spec":{"version":2}}'
+quiet: 600ms
+patience: 5s
+"#;
+/// A plan for each mistake that only a fault shows.
+const PLANS: [(&str, &str, &str); 4] = [
+    ("records-late", "1 crash-after POST configmaps one-key-* #1", "second-child"),
+    ("records-late", "1 lose-answer POST configmaps one-key-* #1", "second-child"),
+    ("trusts-cache", "1 hold EVENT configmaps one-member-* #1", "same-end"),
+    ("sees-all", "2 miss EVENT herds one #1", "same-end"),
+];
+
+/// Each exploration has several clusters already.
+static ALONE: Mutex<()> = Mutex::const_new(());
+
+/// A project with the operator, its definition and a sample.
+struct Project {
+    ctl: Ctl,
+    folder: PathBuf,
+}
+
+impl Project {
+    fn new(name: &str) -> Self {
+        let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("explore-{name}"));
+        drop(std::fs::remove_dir_all(&folder));
+        std::fs::create_dir_all(&folder).unwrap();
+        let project = Self { ctl: Ctl::in_folder(&folder).unwrap(), folder };
+        let built = project.ctl.program().with_file_name("examples").join("herder");
+        std::os::unix::fs::symlink(built, project.folder.join("herder")).unwrap();
+        project.write("crd.yaml", DEFINITION);
+        project.write("herd.yaml", HERD);
+        project
+    }
+
+    fn write(&self, name: &str, text: &str) {
+        std::fs::write(self.folder.join(name), text).unwrap();
+    }
+
+    /// Returns the exit code and the report.
+    async fn explore(&self, words: &[&str]) -> (i32, Value) {
+        let mut command = tokio::process::Command::new(self.ctl.program());
+        let output =
+            command.args(["explore", "-o", "json"]).args(words).current_dir(&self.folder).output().await.unwrap();
+        let errors = || Value::from(String::from_utf8_lossy(&output.stderr));
+        (output.status.code().unwrap(), serde_json::from_slice(&output.stdout).unwrap_or_else(|_| errors()))
+    }
+}
+
+#[tokio::test]
+async fn each_mistake_is_found_by_its_plan_and_the_mended_operator_passes() {
+    let (_alone, project) = (ALONE.lock().await, Project::new("plans"));
+    for (mistake, plan, rule) in PLANS {
+        project.write("explore.yaml", &format!("run: ./herder {mistake}{STEPS}"));
+        let (code, report) = project.explore(&["--plan", plan]).await;
+        let found = &report["findings"][0];
+        assert!(code == 1 && found["rule"] == rule, "{mistake}: {report:#}");
+        assert!(found["repeat"].as_str().unwrap().ends_with(&format!(" explore --plan '{plan}'")), "{found:#}");
+    }
+    project.write("explore.yaml", &format!("run: ./herder{STEPS}"));
+    let plans = PLANS.iter().flat_map(|(_, plan, _)| ["--plan", plan]);
+    let (code, report) = project.explore(&plans.collect::<Vec<_>>()).await;
+    let passed = report["tried"].as_array().unwrap().iter().filter(|tried| tried["outcome"] == "pass");
+    assert_eq!((code, passed.count()), (0, PLANS.len()), "{report:#}");
+}
+
+#[tokio::test]
+async fn a_program_alone_is_enough_and_a_failure_is_shrunk() {
+    let (_alone, project) = (ALONE.lock().await, Project::new("found"));
+    let (code, report) = project.explore(&["./herder", "no-owner", "--plans", "2"]).await;
+    assert!(code == 1 && report["findings"][0]["rule"] == "left-over", "{report:#}");
+    assert!(report["tried"].as_array().unwrap().len() == 2 && report["untried"].as_u64() > Some(20), "{report:#}");
+
+    let steps = "steps: [create configmap other, apply -f herd.yaml, create configmap last]";
+    project.write(
+        "explore.yaml",
+        &format!("run: ./herder records-late\nbefore: [apply -f crd.yaml]\n{steps}\npatience: 2s"),
+    );
+    let (code, report) = project.explore(&["--plans", "4"]).await;
+    let repeat = report["findings"][0]["repeat"].as_str().unwrap_or_default();
+    assert!(code == 1 && repeat.ends_with("one-key-* #1' --steps 2"), "{report:#}");
+}
+
+#[tokio::test]
+async fn a_program_that_cannot_start_may_not_or_never_rests_gets_a_clear_line() {
+    let (_alone, project) = (ALONE.lock().await, Project::new("lines"));
+    for (words, expected) in [
+        (&["./missing"][..], "starting \""),
+        (&["--", "sh", "-c", "echo no luck; exit 3"], "exited with 3; its log ends:\\n  no luck"),
+        (&["sleep", "60", "--patience", "2s"], "has asked for no object"),
+        (&["./herder", "--then", "apply -f none.yaml"], "\\\"apply -f none.yaml\\\" fails"),
+        (&["./herder", "--service-account", "nobody"], "it may not list resource"),
+        (&["./herder", "notes-the-time"], "it never rests"),
+    ] {
+        let (code, report) = project.explore(words).await;
+        let text = report.to_string();
+        assert!(
+            code == 1 && (text.contains(expected) || text.contains(&expected.replace('"', "\\\""))),
+            "{words:?}: {text}"
+        );
+    }
+}
+
+const SCENARIO: &str = "
+name: api
+title: Faults at the API
+explain: A crash between a child and its record makes a second child, also with three apiservers.
+cluster: {nodes: 1, links: false}
+arms:
+- name: default
+  steps:
+  - ctl: apply -f crd.yaml
+  - await: {objects: {kind: CustomResourceDefinition, where: \"object.status.conditions.exists(it, it.type == 'Established')\"}}
+  - run: ./herder records-late
+    as: mine
+  - fault: {api: {of: command mine, crash: after, write: 1}}
+  - fault: {api: {of: controller-leader, answer: 500, request: 'POST pods #1'}}
+  - ctl: apply -f herd.yaml
+  - ctl: create deployment web --image=nginx
+  - await: {objects: {kind: Herd, name: one, where: has(object.status.key)}}
+  - fault: {api: {of: command mine, watch: expire, kind: Herd}}
+  - await: {rolledOut: {deployment: web}}
+  expect:
+  - that: {objects: {kind: configmaps, labels: {part: key}, count: 2}}
+";
+
+#[tokio::test]
+async fn a_scenario_breaks_single_requests_of_any_client() {
+    let (_alone, project) = (ALONE.lock().await, Project::new("scenario"));
+    project.write("api.yaml", SCENARIO);
+    let said = project.ctl.succeed("chaos run api.yaml").await.unwrap();
+    let said = said.stdout + &said.stderr;
+    for receipt in ["at POST configmaps one-key-* of admin", "of system:kube-controller-manager", "WATCH herds"] {
+        assert!(said.contains(receipt), "{receipt}: {said}");
+    }
+}
