@@ -219,6 +219,8 @@ async fn findings(
             None => groups.push((failed, Vec::new())),
         }
     }
+    // A plan may have been repeated.
+    groups.iter_mut().for_each(|(_, others)| others.dedup());
     let shrunk =
         groups.iter().filter(|(failed, _)| failed.plan.is_some() && options.plans.is_empty()).count().min(SHRUNK);
     if shrunk > 0 {

@@ -208,7 +208,8 @@ fn undrained(record: &Record, app: &App, question: &Question) -> Vec<String> {
     let mut blocked = Vec::new();
     for arm in record.arms.iter().filter(|arm| arm.namespace() == app.namespace && arm.name != app.title) {
         let during = arm.steps.iter().skip_while(|step| step.text != begin).take_while(|step| step.text != end);
-        let drains = during.filter(|step| step.text.starts_with("drain ")).filter_map(|step| step.missed.clone());
+        // A budget is there to slow a drain of all nodes down.
+        let drains = during.filter(|step| step.text.starts_with("drain node-")).filter_map(|step| step.missed.clone());
         blocked.extend(drains.filter(|missed| missed.contains(&pods)));
     }
     blocked

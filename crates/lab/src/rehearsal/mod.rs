@@ -21,7 +21,7 @@ mod surroundings;
 
 /// What is assumed of each app, unless an annotation or an entry in its images says otherwise.
 pub const ASSUMED: [&str; 4] = [
-    "an app listens a second after it starts, and answers at once",
+    "an app listens a second after it starts (a new version without a readiness probe: three), and answers at once",
     "an app ends at once on SIGTERM",
     "a new version is like the present one, unless the question says otherwise",
     "an app answers without its back ends, and so do its probes",

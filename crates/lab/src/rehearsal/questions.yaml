@@ -94,8 +94,8 @@
 
 - name: drain
   title: each node is drained
-  explain: Each node is drained, one after the other, as when a cluster is upgraded. A node takes pods again as soon as it is empty.
-  takes: 8
+  explain: Each node is drained, one after the other, as when a cluster is upgraded. A node takes pods again as soon as it is empty. Then all are drained at once, as when new nodes replace them.
+  takes: 10
   cluster:
   - drain: node-0
     within: 10s
@@ -113,6 +113,9 @@
     within: 10s
     optional: true
   - heal: node-3
+  - drain: all
+    within: 2s
+    optional: true
 
 - name: failover
   title: control plane fails over

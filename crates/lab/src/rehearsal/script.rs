@@ -24,6 +24,9 @@ const CLIENTS: usize = 4;
 /// The rest of each client between two requests, and what each app adds to it: together, they should not fill the machine.
 const PAUSE_MILLIS: usize = 10;
 const FURTHER_MILLIS: usize = 3;
+/// The field of an image with its start, and that of a new version without a readiness probe.
+const START: &str = "startTime";
+const UNASKED: &str = "300ms";
 /// So many pods are added by a user who scales an app.
 const ADDED: i64 = 2;
 /// A pod that starts slowly may take so many seconds after its first probe until it is ready, and so many in all.
@@ -87,7 +90,7 @@ pub fn script(stack: &Stack, apps: &[App], questions: &[&Question]) -> Script {
         "cluster": {"links": false, "nodes": ZONES.len(), "lateServices": true},
         "limit": "5m",
         "settle": "20s",
-        "images": images(apps, questions),
+        "images": images(stack, apps, questions),
         "arms": arms,
     });
     Script { scenario, files }
@@ -103,7 +106,7 @@ fn next_of(question: &Question) -> String {
 }
 
 /// The images of the apps: other versions, and what annotations say of all.
-fn images(apps: &[App], questions: &[&Question]) -> Vec<Value> {
+fn images(stack: &Stack, apps: &[App], questions: &[&Question]) -> Vec<Value> {
     let of_app = |app: &App, tag: &str, what: &Map<String, Value>| {
         let mut image = app.behaviour.clone();
         image.extend(what.clone());
@@ -114,8 +117,18 @@ fn images(apps: &[App], questions: &[&Question]) -> Vec<Value> {
     let versions = questions.iter().flat_map(|question| &question.versions);
     let versions = versions.flat_map(|(tag, what)| apps.iter().map(move |app| of_app(app, tag, what)));
     // The catalogue may know an app by its present tag alone.
-    let next =
-        questions.iter().flat_map(|question| apps.iter().map(move |app| of_app(app, &next_of(question), &Map::new())));
+    let next = questions.iter().flat_map(|question| {
+        apps.iter().map(move |app| {
+            // A start that is as short as the nodes' delay would lose requests in one run, and none in the next.
+            let is_unasked =
+                app.container_field(stack, "/readinessProbe").is_none() && !app.behaviour.contains_key(START);
+            of_app(
+                app,
+                &next_of(question),
+                &is_unasked.then(|| (START.to_owned(), UNASKED.into())).into_iter().collect(),
+            )
+        })
+    });
     let described = apps.iter().filter(|app| !app.behaviour.is_empty());
     // The tag `*` stands for every other one.
     let described = described.map(|app| of_app(app, "*", &Map::new()));

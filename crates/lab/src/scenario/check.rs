@@ -71,7 +71,7 @@ impl Known {
 
     fn check_drain(&mut self, drain: &mut Drain) -> Result<(), String> {
         let index = drain.node.strip_prefix("node-").and_then(|index| index.parse::<usize>().ok());
-        if index.is_none_or(|index| index >= self.nodes) {
+        if drain.node != super::ALL_NODES && index.is_none_or(|index| index >= self.nodes) {
             return Err(format!("this cluster has no node {:?}: it has {} nodes", drain.node, self.nodes));
         }
         if drain.name.is_empty() {

@@ -39,6 +39,9 @@ pub use step::{
 };
 pub use workload::{Rolled, Rollout};
 
+/// The node of a drain that takes the pods of all nodes at once, as when new nodes replace them.
+pub const ALL_NODES: &str = "all";
+
 /// A scenario, as read from its file or drawn at random.
 #[derive(Debug, Clone)]
 pub struct Scenario {

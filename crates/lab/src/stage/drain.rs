@@ -9,6 +9,8 @@ use squall_api::kinds::is_pod_terminal;
 use squall_api::{Kind, meta};
 use squall_client::{Api, Client, ResourceRef};
 
+use crate::scenario::ALL_NODES;
+
 /// How long to wait before retrying an eviction that a budget forbids. kubectl waits 5 s of the cluster's time.
 const RETRY: Duration = Duration::from_millis(500);
 /// How often to look whether a pod is gone.
@@ -35,7 +37,8 @@ pub async fn drain(client: &Client, node: &str, namespace: &str) -> anyhow::Resu
 /// Returns the pods of a namespace that a drain removes from a node.
 pub async fn on(client: &Client, node: &str, namespace: &str) -> anyhow::Result<Vec<Pod>> {
     let pods: Api<Pod> = Api::new(client.clone(), namespace);
-    let mut there = pods.list("", &format!("spec.nodeName={node}")).await?;
+    let fields = if node == ALL_NODES { "spec.nodeName!=".to_owned() } else { format!("spec.nodeName={node}") };
+    let mut there = pods.list("", &fields).await?;
     // A DaemonSet would replace its pod on the same node at once.
     let is_daemon = |pod: &Pod| meta::controller_of(&pod.metadata).is_some_and(|owner| owner.kind == "DaemonSet");
     there.retain(|pod| !is_pod_terminal(pod) && !is_daemon(pod));
@@ -51,8 +54,11 @@ pub enum Scheduling {
     Allowed,
 }
 
-/// Cordons a node, or uncordons it.
+/// Cordons a node, or uncordons it. All at once stand for their new ones too, and take pods.
 pub async fn schedule(client: &Client, node: &str, scheduling: Scheduling) -> anyhow::Result<()> {
+    if node == ALL_NODES {
+        return Ok(());
+    }
     let nodes: Api<Node> = Api::new(client.clone(), "");
     let patch = json!({"spec": {"unschedulable": scheduling == Scheduling::Stopped}});
     nodes.patch(node, &patch).await.map(drop).with_context(|| format!("node {node}"))
