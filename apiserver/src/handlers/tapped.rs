@@ -28,7 +28,7 @@ pub fn is_lost(error: &Error) -> bool {
     error.is(Reason::Timeout) && error.status.message == LOST
 }
 
-/// What a request says besides its verb and its resource.
+/// The query or the body of a request.
 #[derive(Clone, Copy)]
 pub(super) enum Says<'a> {
     Nothing,
@@ -160,7 +160,7 @@ struct Stream {
     began: Revision,
     caller: Caller,
     call: Call,
-    /// What has been read and waits for its ruling.
+    /// The events that have been read and wait for their rulings.
     held: VecDeque<Event>,
 }
 

@@ -70,7 +70,7 @@ pub struct Difference {
     should: String,
 }
 
-/// What stands for the names and the uids of a run.
+/// The words that replace the generated names and the uids of a run.
 #[derive(Default)]
 pub struct Aliases(HashMap<String, String>);
 

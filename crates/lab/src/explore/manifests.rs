@@ -8,7 +8,7 @@ use super::subject::{Act, Subject};
 pub const PLACES: [&str; 9] =
     [".", "config/crd/bases", "config/samples", "crds", "deploy", "deploy/crds", "manifests", "examples", "samples"];
 const DEFINITION: &str = "CustomResourceDefinition";
-/// What gives a program its place and its rights.
+/// These kinds give a program its namespace and its rights.
 const RIGHTS: [&str; 6] = ["Namespace", "ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"];
 
 /// A file with its objects.
@@ -20,7 +20,7 @@ pub struct Document {
     pub objects: Vec<Value>,
 }
 
-/// Who has chosen the files.
+/// The way in which the files were chosen.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Choice {
     /// The user has named them: all their objects are meant.

@@ -70,7 +70,7 @@ pub struct Plan {
 }
 
 impl Sort {
-    /// What happens at its position, if it has one.
+    /// Returns the fault at its position, if it has one.
     pub(super) const fn deed(self) -> Option<Deed> {
         Some(match self {
             Self::CrashAfter => Deed::Crash(Side::After),

@@ -1,4 +1,4 @@
-//! What the runs without faults have taught.
+//! Sums up the runs without faults, so that a run with one can be judged.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -9,13 +9,13 @@ use crate::report::junit::escaped;
 /// So many plans of a list are named.
 const NAMED: usize = 5;
 
-/// What an exploration has found.
+/// The result of an exploration.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
     /// The program with its arguments.
     pub program: String,
-    /// What is wrong.
+    /// The broken rules.
     pub findings: Vec<Finding>,
     /// The plans that were played.
     pub tried: Vec<Tried>,
@@ -36,7 +36,7 @@ pub struct Finding {
     pub rule: String,
     /// The thing.
     pub about: String,
-    /// What is wrong.
+    /// Describes the breach.
     pub text: String,
     /// The fault that shows it.
     pub when: String,

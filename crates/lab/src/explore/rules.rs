@@ -31,9 +31,9 @@ const TOLD: usize = 3;
 pub struct Breach {
     /// The rule's name.
     pub rule: String,
-    /// What it is about, in words that are the same in each run. Breaches that share rule and subject are one finding.
+    /// Names the object or the request, alike in each run. Breaches that share this and their rule are one finding.
     pub about: String,
-    /// What is wrong.
+    /// Describes the breach.
     pub text: String,
 }
 
@@ -205,7 +205,7 @@ pub fn lease(notes: &[Note]) -> Option<Breach> {
     })
 }
 
-/// What one life of the program has been shown.
+/// The objects that one life of the program has been shown.
 #[derive(Default)]
 struct Shown<'a> {
     /// The uids of the objects of each name.

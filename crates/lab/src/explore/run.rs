@@ -34,7 +34,7 @@ const LEASE: Duration = Duration::from_secs(60);
 
 /// The end of a run.
 pub struct Ended {
-    /// What happened.
+    /// The changes and the requests.
     pub trace: Trace,
     /// The first rule that was broken, with the number of the scene.
     pub breach: Option<(usize, Breach)>,
