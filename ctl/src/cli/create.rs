@@ -4,9 +4,8 @@ use clap::{Args, Subcommand};
 use squall_lab::help::examples;
 
 use super::{
-    ChangeArgs, CreateBindingArgs, CreateBudgetArgs, CreateClusterRoleArgs, CreateConfigMapArgs, CreateCronJobArgs,
-    CreateIngressArgs, CreateJobArgs, CreatePriorityClassArgs, CreateQuotaArgs, CreateRoleArgs, CreateSecretCommand,
-    CreateServiceCommand, CreateTokenArgs, ManifestArgs,
+    ChangeArgs, CreateBindingArgs, CreateClusterRoleArgs, CreateConfigMapArgs, CreateRoleArgs, CreateSecretCommand,
+    CreateTokenArgs, ManifestArgs,
 };
 
 #[derive(Debug, Args)]
@@ -119,6 +118,158 @@ pub struct CreateDeploymentArgs {
     /// Command of the container
     #[arg(last = true)]
     pub command: Vec<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct CreateIngressArgs {
+    /// Name of the ingress
+    pub name: String,
+    /// Where requests go, as HOST/PATH=SERVICE:PORT[,tls[=SECRET]]; a path with a * at its end stands for all below it
+    #[arg(long)]
+    pub rule: Vec<String>,
+    /// Where other requests go
+    #[arg(long, value_name = "SERVICE:PORT")]
+    pub default_backend: Option<String>,
+    /// Class of the ingress
+    #[arg(long)]
+    pub class: Option<String>,
+    /// Annotation of the ingress; may be repeated
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub annotation: Vec<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct CreateJobArgs {
+    /// Name of the job and of its container
+    pub name: String,
+    /// Image of the container
+    #[arg(long)]
+    pub image: Option<String>,
+    /// Cron job to take everything from, as cronjob/NAME
+    #[arg(long, value_name = "cronjob/NAME")]
+    pub from: Option<String>,
+    /// Command of the container
+    #[arg(last = true)]
+    pub command: Vec<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct CreateCronJobArgs {
+    /// Name of the cron job and of its container
+    pub name: String,
+    /// Image of the container
+    #[arg(long)]
+    pub image: String,
+    /// When jobs start, like "*/5 * * * *"
+    #[arg(long)]
+    pub schedule: String,
+    /// Whether a container that fails starts again: OnFailure or Never
+    #[arg(long, default_value = "OnFailure")]
+    pub restart: String,
+    /// Command of the container
+    #[arg(last = true)]
+    pub command: Vec<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Subcommand)]
+pub enum CreateServiceCommand {
+    /// Create a service that is reachable inside the cluster
+    Clusterip {
+        #[command(flatten)]
+        service: CreateServiceArgs,
+        /// Address of the service; None for a service without one
+        #[arg(long, value_name = "ADDRESS")]
+        clusterip: Option<String>,
+    },
+    /// Create a service that is reachable at a port of each node
+    Nodeport {
+        #[command(flatten)]
+        service: CreateServiceArgs,
+        /// Port of each node
+        #[arg(long, value_name = "PORT")]
+        node_port: Option<u16>,
+    },
+    /// Create a service that is reachable at its own address
+    Loadbalancer {
+        #[command(flatten)]
+        service: CreateServiceArgs,
+    },
+    /// Create a service that is another name for a host
+    Externalname {
+        #[command(flatten)]
+        service: CreateServiceArgs,
+        /// Name of the host
+        #[arg(long, value_name = "HOST")]
+        external_name: String,
+    },
+}
+
+#[derive(Debug, Args)]
+pub struct CreateServiceArgs {
+    /// Name of the service; it selects pods with the label app=NAME
+    pub name: String,
+    /// Ports, as PORT or PORT:TARGETPORT
+    #[arg(long, value_delimiter = ',')]
+    pub tcp: Vec<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct CreateQuotaArgs {
+    /// Name of the quota
+    pub name: String,
+    /// Limits of the namespace
+    #[arg(long, value_name = "RESOURCE=AMOUNT,...")]
+    pub hard: Option<String>,
+    /// Count only objects in all these scopes
+    #[arg(long, value_name = "SCOPE,...")]
+    pub scopes: Option<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct CreateBudgetArgs {
+    /// Name of the budget
+    pub name: String,
+    /// Labels of the pods
+    #[arg(long, value_name = "KEY=VALUE,...")]
+    pub selector: Option<String>,
+    /// So many pods have to stay available, as a number or a percentage
+    #[arg(long, value_name = "PODS")]
+    pub min_available: Option<String>,
+    /// So many pods may be unavailable, as a number or a percentage
+    #[arg(long, value_name = "PODS")]
+    pub max_unavailable: Option<String>,
+    #[command(flatten)]
+    pub change: ChangeArgs,
+}
+
+#[derive(Debug, Args)]
+pub struct CreatePriorityClassArgs {
+    /// Name of the class
+    pub name: String,
+    /// Priority of its pods
+    #[arg(long, default_value_t = 0, allow_negative_numbers = true)]
+    pub value: i32,
+    /// Whether pods without a class have it
+    #[arg(long, num_args = 0..=1, default_missing_value = "true", require_equals = true, default_value_t = false, action = clap::ArgAction::Set)]
+    pub global_default: bool,
+    /// What the class is for
+    #[arg(long)]
+    pub description: Option<String>,
+    /// Whether its pods may take the place of others: PreemptLowerPriority or Never
+    #[arg(long, value_name = "POLICY", default_value = "PreemptLowerPriority")]
+    pub preemption_policy: String,
     #[command(flatten)]
     pub change: ChangeArgs,
 }

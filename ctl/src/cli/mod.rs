@@ -12,15 +12,11 @@ mod earlier;
 mod fault;
 mod help;
 mod hints;
-mod ingress;
-mod job;
 mod lab;
-mod limits;
 mod node;
 mod read;
 mod rolling_update;
 mod rollout;
-mod service;
 mod set;
 mod snapshot;
 mod test;
@@ -46,7 +42,10 @@ pub use cluster::{
     AddArgs, Addable, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, PlanArgs,
     RemoveArgs, ShapeArgs, StatusArgs, UpArgs,
 };
-pub use create::{CreateArgs, CreateCommand, CreateDeploymentArgs};
+pub use create::{
+    CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
+    CreateJobArgs, CreatePriorityClassArgs, CreateQuotaArgs, CreateServiceArgs, CreateServiceCommand,
+};
 pub use data::{
     CreateConfigMapArgs, CreateRegistrySecretArgs, CreateSecretArgs, CreateSecretCommand, CreateTlsSecretArgs,
     EntryArgs,
@@ -54,10 +53,7 @@ pub use data::{
 pub use fault::{ByHand, FaultCommand, FaultFlags, FaultListArgs, HealArgs};
 pub use help::command;
 pub use hints::hinted;
-pub use ingress::CreateIngressArgs;
-pub use job::{CreateCronJobArgs, CreateJobArgs};
 pub use lab::{LabArgs, SoakArgs, StatusOutput};
-pub use limits::{CreateBudgetArgs, CreatePriorityClassArgs, CreateQuotaArgs};
 pub use node::{CordonArgs, DrainArgs, TaintArgs};
 pub use read::{
     ApiResourcesArgs, DescribeArgs, DiffArgs, EventsArgs, ExplainArgs, GetArgs, HistoryArgs, PodLogsArgs, SelectArgs,
@@ -67,7 +63,6 @@ pub use rolling_update::RollingUpdateArgs;
 pub use rollout::{
     RolloutChangeArgs, RolloutCommand, RolloutHistoryArgs, RolloutStatusArgs, RolloutTargets, RolloutUndoArgs,
 };
-pub use service::{CreateServiceArgs, CreateServiceCommand};
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
 pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
 pub use test::{EnvtestArgs, ExploreArgs, FailOn, TestArgs, TestOutput};

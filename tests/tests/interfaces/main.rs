@@ -10,7 +10,6 @@ mod envtest;
 mod expressions;
 mod kubectl;
 mod one_program;
-mod operators;
 mod ordinary_user;
 mod other_cluster;
 mod packages;

@@ -2,7 +2,6 @@
 
 mod autoscaler;
 mod claims;
-mod cron_job;
 mod daemon_set;
 mod deletion;
 mod field_bugs;

@@ -1,13 +1,14 @@
-//! Tests that an apiserver that can no longer write stops, the others continue, and it comes back when it can write
-//! again.
+//! Tests the room that apiservers take: their memory is bounded by bytes, and not by the number of writes; one that can no
+//! longer write to its disk stops, the others continue, and it comes back when it can write again.
 
 use std::collections::BTreeSet;
 use std::fs;
 
+use serde_json::json;
 use squall_api::Kind;
 use squall_api::core::v1::ConfigMap;
 use squall_client::Api;
-use squall_cluster::{MemberName, ProcessState};
+use squall_cluster::{MemberName, ProcessState, Role};
 use squall_tests::processes::limit_files;
 use squall_tests::{Lab, wait_for};
 
@@ -50,4 +51,37 @@ async fn a_member_that_cannot_write_stops_and_comes_back() {
     let stored = lab.list(Kind::ConfigMap).await.unwrap();
     let stored: BTreeSet<String> = stored.iter().map(|object| object.meta().name.clone()).collect();
     assert_eq!(acknowledged.difference(&stored).collect::<Vec<_>>(), Vec::<&String>::new());
+}
+
+/// The length of the object, in bytes: nearly as long as it may be.
+const BYTES: usize = 900_000;
+/// Entries of the log that its window would keep by count: 2,000.
+const WRITES: usize = 80;
+/// Far below what so many versions take if they are kept, and far above what the store needs.
+const MOST_MIB: f64 = 500.0;
+
+/// While one member is frozen, its leader has to keep what that member lacks, or a snapshot.
+#[tokio::test]
+async fn large_objects_are_not_kept_once_for_each_write() {
+    let lab = Lab::of(3, 1, 0).await.unwrap();
+    let maps: Api<ConfigMap> = Api::new(lab.client.clone(), "default");
+    let mut map = ConfigMap::default();
+    "large".clone_into(&mut map.metadata.name);
+    maps.create(map).await.unwrap();
+    let leader = lab.raft_leader().await.unwrap();
+    let apiservers = [0, 1, 2].map(|index| MemberName { role: Role::Apiserver, index });
+    let frozen = *apiservers.iter().find(|member| **member != leader).unwrap();
+    for write in 0..WRITES {
+        if write == WRITES / 4 {
+            lab.cluster.pause(frozen).unwrap();
+        }
+        let letter = char::from(b'a' + u8::try_from(write % 26).unwrap());
+        maps.patch("large", &json!({"data": {"value": letter.to_string().repeat(BYTES)}})).await.unwrap();
+    }
+    lab.cluster.resume(frozen).unwrap();
+    lab.members_agree().await.unwrap();
+    for member in apiservers {
+        let peak = lab.cluster.usage(member).unwrap().peak_mib();
+        assert!(peak < MOST_MIB, "{member} had {peak:.0} MiB");
+    }
 }
