@@ -7,7 +7,8 @@ use squall_api::apiextensions::v1::CustomResourceDefinition;
 use squall_api::apps::v1::{Deployment, ReplicaSet};
 use squall_api::coordination::v1::Lease;
 use squall_api::core::v1::{
-    ConfigMap, Endpoints, Namespace, Node, Pod, ReplicationController, ResourceQuota, Secret, Service, ServiceAccount,
+    ConfigMap, Container, Endpoints, Namespace, Node, Pod, ReplicationController, ResourceQuota, Secret, Service,
+    ServiceAccount,
 };
 use squall_api::discovery::v1::EndpointSlice;
 use squall_api::kinds::Meta;
@@ -56,7 +57,7 @@ impl ObjectChange {
 }
 
 macro_rules! caches {
-    (@cache Pod) => { Cache::grouped(|pod: &Pod| &pod.spec.node_name) };
+    (@cache Pod) => { Cache::grouped(|pod: &Pod| &pod.spec.node_name).transformed(as_read) };
     (@cache ConfigMap) => { Cache::new().transformed(metadata_of) };
     (@cache Secret) => { Cache::new().transformed(metadata_of) };
     (@cache $kind:ident) => { Cache::new() };
@@ -221,6 +222,26 @@ fn metadata_of<K: Meta + Default>(mut whole: K) -> K {
     kept
 }
 
+/// Leaves out of a pod what only its kubelet reads: how its containers are run. Its status stays whole, since controllers
+/// write it back; `executor` writes the rest by a patch.
+fn as_read(mut pod: Pod) -> Pod {
+    let (spec, status) = (&mut pod.spec, &mut pod.status);
+    for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
+        let Container { name, image, mut ports, resources, restart_policy, .. } = std::mem::take(container);
+        ports.shrink_to_fit();
+        *container = Container { name, image, ports, resources, restart_policy, ..Container::default() };
+    }
+    (spec.security_context, spec.dns_config) = (None, None);
+    (spec.host_aliases, spec.image_pull_secrets) = (Vec::new(), Vec::new());
+    (spec.dns_policy, spec.service_account) = (String::new(), String::new());
+    spec.tolerations.shrink_to_fit();
+    status.conditions.shrink_to_fit();
+    status.pod_ips.shrink_to_fit();
+    status.host_ips.shrink_to_fit();
+    pod.metadata.managed_fields = Vec::new();
+    pod
+}
+
 /// Number of changes that a slow controller may lag behind before it has to reconcile all keys.
 const CHANGES: usize = 16_384;
 
@@ -288,5 +309,26 @@ impl Caches {
 impl Default for Caches {
     fn default() -> Self {
         Self::new()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+
+    #[test]
+    fn a_cached_pod_has_what_controllers_read_and_its_whole_status() {
+        let read = json!({"name": "c", "image": "i", "ports": [{"containerPort": 80}], "restartPolicy": "Always",
+            "resources": {"requests": {"cpu": "1"}}});
+        let mut whole = read.clone();
+        (whole["env"], whole["args"]) = (json!([{"name": "A", "value": "b"}]), json!(["x"]));
+        let pod = |container: &Value| {
+            let spec = json!({"initContainers": [container], "containers": [container], "volumes": [{"name": "v"}]});
+            let status = json!({"containerStatuses": [{"name": "c", "imageID": "d"}]});
+            serde_json::from_value::<Pod>(json!({"spec": spec, "status": status})).unwrap()
+        };
+        assert_eq!(as_read(pod(&whole)), pod(&read));
     }
 }

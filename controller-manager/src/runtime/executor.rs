@@ -218,13 +218,19 @@ impl Executor {
 
     /// Writes a changed object of a cache, if it is still the stored one. What the cache has left out stays as it is.
     async fn update(&self, resource: &ResourceRef, object: &Object) -> Result<Reply, Error> {
-        if !METADATA_ONLY.contains(&object.kind()) {
+        let is_pod = object.kind() == Kind::Pod;
+        if !is_pod && !METADATA_ONLY.contains(&object.kind()) {
             return self.client.update(resource, manifest(object), Default::default()).await;
         }
         let whole = object.to_json();
-        let changed = ["resourceVersion", "ownerReferences", "finalizers"]
+        let changed = ["resourceVersion", "labels", "ownerReferences", "finalizers"]
             .map(|field| (field.to_owned(), whole["metadata"][field].clone()));
-        self.client.patch(resource, &json!({"metadata": Map::from_iter(changed)}), Default::default()).await
+        let mut patch = json!({"metadata": Map::from_iter(changed)});
+        if is_pod {
+            // A StatefulSet tries to correct them, and is refused as in Kubernetes.
+            patch["spec"] = json!({"volumes": whole["spec"]["volumes"]});
+        }
+        self.client.patch(resource, &patch, Default::default()).await
     }
 
     async fn delete_all(&self, collection: &ResourceRef) -> Result<(), Error> {
