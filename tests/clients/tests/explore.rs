@@ -113,6 +113,23 @@ async fn a_program_alone_is_enough_and_a_failure_is_shrunk() {
 }
 
 #[tokio::test]
+async fn shards_of_a_new_file_are_merged_into_one_report() {
+    let (_alone, project) = (ALONE.lock().await, Project::new("shards"));
+    project.ctl.succeed("explore ./herder records-late --quiet 600ms --patience 2s --new").await.unwrap();
+    let mut plans = Vec::new();
+    for shard in [1, 2] {
+        let (_, report) = project.explore(&["--shard", &format!("{shard}/2"), "--plans", "2"]).await;
+        plans.extend(report["tried"].as_array().unwrap().iter().map(|tried| tried["plan"].to_string()));
+        project.write(&format!("{shard}.json"), &report.to_string());
+    }
+    assert_eq!(plans.iter().collect::<std::collections::BTreeSet<_>>().len(), 4, "{plans:?}");
+    let (code, merged) = project.explore(&["--merge", "1.json", "2.json", "--junit", "all.xml"]).await;
+    assert!(code == 1 && merged["tried"].as_array().unwrap().len() == 4, "{merged:#}");
+    let junit = std::fs::read_to_string(project.folder.join("all.xml")).unwrap();
+    assert!(junit.contains("<failure") && junit.contains("second-child"), "{junit}");
+}
+
+#[tokio::test]
 async fn a_program_that_cannot_start_may_not_or_never_rests_gets_a_clear_line() {
     let (_alone, project) = (ALONE.lock().await, Project::new("lines"));
     for (words, expected) in [

@@ -24,6 +24,8 @@ pub enum Sort {
     LoseAnswer,
     /// Users take the next step while a write is on its way.
     Hurry,
+    /// From an event on, it sees no change of that kind until users have taken the next step.
+    Lag,
     /// It starts again after a step, and is shown the state before it.
     Rewind,
     /// Likewise, and is shown the kind that users changed in the step before as they left it: each kind has its own cache.
@@ -40,12 +42,13 @@ pub enum Sort {
     Delay,
 }
 
-const WORDS: [(&str, Sort); 16] = [
+const WORDS: [(&str, Sort); 17] = [
     ("crash-after", Sort::CrashAfter),
     ("hold", Sort::Hold),
     ("miss", Sort::Miss),
     ("lose-answer", Sort::LoseAnswer),
     ("hurry", Sort::Hurry),
+    ("lag", Sort::Lag),
     ("rewind", Sort::Rewind),
     ("rewind-far", Sort::RewindFar),
     ("rival", Sort::Rival),
@@ -75,7 +78,7 @@ impl Sort {
         Some(match self {
             Self::CrashAfter => Deed::Crash(Side::After),
             Self::CrashBefore => Deed::Crash(Side::Before),
-            Self::Hold => Deed::Hold,
+            Self::Hold | Self::Lag => Deed::Hold,
             Self::Miss | Self::Skip => Deed::Skip,
             Self::LoseAnswer => Deed::LoseAnswer,
             Self::Answer(code) => Deed::Answer(code),
@@ -86,12 +89,12 @@ impl Sort {
 
     /// Whether it goes on until the next step has been taken.
     pub(super) const fn spans(self) -> bool {
-        matches!(self, Self::Miss | Self::Hurry)
+        matches!(self, Self::Miss | Self::Hurry | Self::Lag)
     }
 
     /// Whether it goes on until everything else rests.
     pub(super) const fn lasts(self) -> bool {
-        matches!(self, Self::Hold | Self::Miss | Self::Skip | Self::Delay | Self::Rewind)
+        matches!(self, Self::Hold | Self::Lag | Self::Miss | Self::Skip | Self::Delay | Self::Rewind)
     }
 }
 
@@ -103,6 +106,9 @@ impl Plan {
             Sort::CrashAfter => format!("it is killed when {at} is done, and starts again"),
             Sort::CrashBefore => format!("it is killed before {at} is done, and starts again"),
             Sort::Hold => format!("its watches of that kind are late from {at} on"),
+            Sort::Lag => {
+                format!("its watches of that kind are late from {at} on, until users have taken the next step")
+            }
             Sort::Miss => format!("it never sees {at}: its watch is late, and expires after the next step"),
             Sort::Skip => format!("its watches of that kind are late from {at} on, and then expire"),
             Sort::LoseAnswer => format!("{at} is done, and the connection breaks"),
@@ -163,6 +169,9 @@ pub fn all(traces: &[Trace], likeness: &Likeness) -> Vec<Plan> {
         for at in events.iter().flat_map(|event| numbered(event, traces, place)) {
             if at.number == Some(1) {
                 add(Sort::Skip, Some(at.clone()));
+                if !overwritten.is_empty() {
+                    add(Sort::Lag, Some(at.clone()));
+                }
             }
             add(Sort::Hold, Some(at));
         }
