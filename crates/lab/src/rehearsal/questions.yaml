@@ -58,7 +58,7 @@
 - name: slow-start
   title: new version starts slowly
   explain: The new version takes 40 seconds until it listens, as without its cache. Half a minute after the first pod is ready, somebody undoes the rollout.
-  takes: 10
+  takes: 15
   needs: [versions]
   versions: {slow-start: {startTime: 4s}}
   app:
@@ -138,7 +138,7 @@
 - name: node-dies
   title: node dies in the rollout
   explain: The node with the most pods loses its power while a new version is rolled out, and comes back after 70 seconds.
-  takes: 10
+  takes: 13
   retried: true
   cluster:
   - fault: {kill: busiest-node}
@@ -236,7 +236,7 @@
 - name: autoscaler
   title: applied while autoscaled
   explain: An autoscaler has added pods for the load, and somebody applies the same manifests again.
-  takes: 5
+  takes: 7
   needs: [autoscaler]
   keepsSize: true
   app:
