@@ -1,12 +1,9 @@
 //! Chromium without a window, driven as a user drives it: by real clicks. It speaks the DevTools protocol.
 
-use std::path::Path;
 use std::process::Stdio;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
-use base64::Engine;
-use base64::prelude::BASE64_STANDARD;
 use futures_util::{SinkExt, StreamExt};
 use serde_json::{Value, json};
 use squall_client::wait_for;
@@ -183,12 +180,5 @@ impl Browser {
     /// Types a text into the element that has the focus.
     pub async fn type_in(&self, text: &str) -> anyhow::Result<()> {
         self.ask("Input.insertText", json!({"text": text})).await.map(drop)
-    }
-
-    /// Saves a picture of the window as WebP.
-    pub async fn picture(&self, file: &Path) -> anyhow::Result<()> {
-        let taken = self.ask("Page.captureScreenshot", json!({"format": "webp", "quality": 60})).await?;
-        std::fs::write(file, BASE64_STANDARD.decode(taken["data"].as_str().unwrap_or_default())?)?;
-        Ok(())
     }
 }

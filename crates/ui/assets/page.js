@@ -1,65 +1,18 @@
 // @ts-check
-// Shows what the server sends and sends what the user does. All markup is made, and escaped, by the server.
+// Shows what the server sends, and sends what the user does.
 
-/** @typedef {[id: string, markup: string][]} Parts the elements that changed */
 /** @typedef {{first: number, last: number, parts: Parts}} News the present, and the revisions that the film has */
-/** @typedef {News & {revision: number, isEnd: boolean}} Frame a revision of the film */
+/** @typedef {News & Mark & {isEnd: boolean}} Frame a moment of the film */
 
-/** @type {{morph(old: Element, markup: string, options: object): void}} */
-// @ts-ignore: defined by idiomorph.js, which the page loads first
-const morpher = Idiomorph;
-
-/** @template {HTMLElement} T @param {string} id @param {new () => T} type @returns {T} */
-function element(id, type) {
-  const found = document.getElementById(id);
-  if (!(found instanceof type)) throw new Error(`the page has no ${id}`);
-  return found;
-}
-
-const slider = element("revision", HTMLInputElement);
-const shown = element("shown", HTMLOutputElement);
-const notice = element("notice", HTMLParagraphElement);
-const play = element("play", HTMLButtonElement);
-const why = element("why", HTMLParagraphElement);
-const command = element("run", HTMLInputElement);
 const language = document.documentElement.lang;
+const card = element("card", HTMLElement);
 
 /** The live stream; null while the past is shown. @type {EventSource | null} */
 let stream = null;
-/** The number of the film that plays. Whatever stops it counts on, and the film sees that. */
-let film = 0;
-let isPlaying = false;
 /** The latest request for a revision: an earlier answer that comes late is not shown. */
 let asked = 0;
-
-/** The elements that are to be changed, in this order. @type {Map<string, string>} */
-const changes = new Map();
-/** How long to change elements in one frame, in milliseconds. The rest waits for the next frame. */
-const budget = 8;
-
-/** @param {Parts} parts */
-function show(parts) {
-  if (changes.size === 0) requestAnimationFrame(draw);
-  for (const [id, markup] of parts) {
-    // The newer markup comes last: a region may hold an older state of its items.
-    changes.delete(id);
-    changes.set(id, markup);
-  }
-}
-
-function draw() {
-  const end = performance.now() + budget;
-  try {
-    for (const [id, markup] of changes) {
-      changes.delete(id);
-      const old = document.getElementById(id);
-      if (old) morpher.morph(old, markup, { morphStyle: "outerHTML" });
-      if (performance.now() > end) break;
-    }
-  } finally {
-    if (changes.size > 0) requestAnimationFrame(draw);
-  }
-}
+/** The thing whose card is open. @type {Element | null} */
+let chosen = null;
 
 /** @param {News} news @param {number} revision */
 function setSlider(news, revision) {
@@ -67,146 +20,133 @@ function setSlider(news, revision) {
   slider.value = String(revision);
 }
 
-/** @param {string} text @param {boolean} isProblem */
-function say(text, isProblem = false) {
-  notice.textContent = text;
-  notice.className = isProblem ? "bad" : "";
-}
-
 function goLive() {
   stopFilm();
   asked += 1;
   stream?.close();
   stream = new EventSource(`live?lang=${language}`);
-  stream.onopen = () => document.body.classList.remove("lost");
   stream.onerror = () => {
-    document.body.classList.add("lost");
-    say("The connection to squall is lost. If it has ended, start it again and open its new link.", true);
+    document.body.classList.add("offline");
+    say(document.body.dataset.lost ?? "", "problem");
   };
   stream.onmessage = (event) => {
-    if (document.body.classList.contains("lost")) say("");
-    document.body.classList.remove("lost");
+    if (document.body.classList.contains("offline")) say("");
+    document.body.classList.remove("offline");
     /** @type {News} */
     const news = JSON.parse(event.data);
     setSlider(news, news.last);
     show(news.parts);
   };
   document.body.classList.remove("again");
-  shown.value = "live";
+  showTime(Infinity);
 }
 
-function stopFilm() {
-  film += 1;
-  isPlaying = false;
-  play.textContent = "play";
+/** Asks the server, and throws what it says against that. @param {string} path @param {RequestInit} [how] */
+async function ask(path, how) {
+  const answer = await fetch(path, how);
+  if (!answer.ok) throw await answer.text();
+  return answer;
 }
 
-/** Shows a revision, or the one beside it. @param {number} revision @param {"" | "next" | "previous"} step */
-async function look(revision, step = "") {
+/** Shows a revision, or the one beside it. Returns whether there was one. @param {number} revision */
+async function look(revision, more = "") {
   const mine = (asked += 1);
-  const answer = await fetch(`at/${revision}?step=${step}`);
-  if (mine !== asked) return;
-  if (!answer.ok) {
-    stopFilm();
-    return say(await answer.text(), true);
-  }
   /** @type {Frame} */
-  const frame = await answer.json();
-  if (mine !== asked) return;
+  const frame = await (await ask(`at/${revision}?lang=${language}&${more}`)).json();
+  if (mine !== asked) return false;
   stream?.close();
   stream = null;
   document.body.classList.add("again");
-  why.textContent = "";
-  say("");
   setSlider(frame, frame.revision);
-  shown.value = `revision ${frame.revision}`;
+  showTime(frame.time);
   show(frame.parts);
-  if (frame.isEnd) stopFilm();
+  return !frame.isEnd;
 }
 
-async function toggleFilm() {
-  if (isPlaying) return stopFilm();
-  stopFilm();
-  const mine = film;
-  isPlaying = true;
-  play.textContent = "stop";
-  // At the end, the film begins again.
-  if (slider.value === slider.max) await look(Number(slider.min));
-  while (mine === film) {
-    await look(Number(slider.value), "next");
-    await new Promise((done) => setTimeout(done, 120));
+reel = {
+  seek: look,
+  step: (by) => look(Number(slider.value), by > 0 ? "step=next" : "step=previous"),
+  jump: (mark) => look(mark.revision, `time=${mark.time}`),
+  position: (mark) => mark.revision,
+  pace: 120,
+};
+
+/** Fills the card, and does so again as long as it is open. @param {Element} thing @param {number} visit */
+async function fillCard(thing, visit) {
+  const moment = stream ? "" : `&revision=${slider.value}&time=${shownTime}`;
+  const key = encodeURIComponent(thing.getAttribute("data-thing") ?? "");
+  const markup = await (await ask(`card?lang=${language}&key=${key}${moment}`)).text();
+  if (visit !== visits) return;
+  const content = element("card-all", HTMLElement);
+  if (chosen !== thing) content.replaceChildren();
+  morpher.morph(content, markup, { morphStyle: "outerHTML", callbacks: { beforeAttributeUpdated: mayChange } });
+  if (chosen !== thing) {
+    card.showPopover();
+    // The pod of a node's card has no place of its own.
+    if (thing.isConnected) attach(card, thing);
+    card.focus();
+    tip.hidden = true;
+    chosen = thing;
   }
+  setTimeout(() => visit === visits && chosen && fillCard(thing, visit).catch(failed), 2_000);
 }
 
-/** @param {"next" | "previous"} step */
-async function stepFilm(step) {
-  stopFilm();
-  await look(Number(slider.value), step);
+/** Counts the cards that were asked for: only the last is shown. */
+let visits = 0;
+
+/** Opens the card of the thing that an event is about. @param {Event} event */
+function choose(event) {
+  const thing = around(event, "[data-thing]");
+  if (thing) fillCard(thing, (visits += 1)).catch(failed);
 }
 
-/** @param {URLSearchParams} what */
-async function act(what) {
-  const answer = await fetch("do", { method: "POST", body: what });
-  say(await answer.text(), !answer.ok);
-  // The answer stands among the commands.
-  if (what.get("run")?.startsWith("why ")) document.getElementById("commands")?.scrollIntoView({ block: "center" });
-}
+card.addEventListener("beforetoggle", (event) => {
+  if (event.newState === "open") return;
+  const handle = chosen?.matches("article") ? chosen.querySelector("button") : chosen;
+  if (card.contains(document.activeElement) && (handle instanceof HTMLElement || handle instanceof SVGElement)) handle.focus();
+  tip.hidden = true;
+  chosen = null;
+});
 
-/** @param {unknown} error */
-function lost(error) {
-  stopFilm();
-  say(`squall does not answer: ${error}`, true);
+/** Sends a form. What is killed goes dark at once. @param {HTMLFormElement} form @param {HTMLElement | null} button */
+async function act(form, button) {
+  const body = new URLSearchParams();
+  new FormData(form, button).forEach((value, name) => body.append(name, String(value)));
+  const victim = body.get("inject") === "kill" ? chosen : null;
+  victim?.classList.add("dying");
+  if (card.contains(form)) {
+    visits += 1;
+    card.hidePopover();
+  }
+  form.reset();
+  try {
+    const receipt = await (await ask("do", { method: "POST", body })).text();
+    // The stage shows the rest. What a fault has done is told only here.
+    say(body.has("heal") ? receipt : "");
+  } catch (error) {
+    victim?.classList.remove("dying");
+    throw error;
+  }
+  if (/^(logs|describe) /.test(body.get("run") ?? "")) {
+    element("console", HTMLDetailsElement).open = true;
+    element("run", HTMLInputElement).scrollIntoView({ block: "start" });
+  }
 }
 
 document.addEventListener("submit", (event) => {
   event.preventDefault();
-  if (!(event.target instanceof HTMLFormElement)) return;
-  const data = new URLSearchParams();
-  new FormData(event.target, event.submitter).forEach((value, name) => data.append(name, String(value)));
-  act(data).catch(lost);
-  if (event.target.contains(command)) command.value = "";
+  if (event.target instanceof HTMLFormElement) act(event.target, event.submitter).catch(failed);
 });
-
-/** A line between two members: a click or Enter cuts it. @param {Event} event */
-function onLine(event) {
-  const line = event.target instanceof Element ? event.target.closest("[data-act]") : null;
-  if (line) act(new URLSearchParams(JSON.parse(line.getAttribute("data-act") ?? "{}"))).catch(lost);
-  return line !== null;
-}
-
-/** Says why an object was as it was. @param {string} key */
-async function explain(key) {
-  const mine = asked;
-  const answer = await fetch(`why/${slider.value}?key=${encodeURIComponent(key)}`);
-  const text = await answer.text();
-  if (mine === asked) why.textContent = text;
-}
-
-document.addEventListener("click", (event) => {
-  if (onLine(event) || !(event.target instanceof HTMLElement)) return;
-  const key = event.target.dataset.why;
-  if (key) explain(key).catch(lost);
-});
-
+document.addEventListener("click", choose);
 document.addEventListener("keydown", (event) => {
-  const isText = event.target instanceof HTMLInputElement && event.target.type === "text";
-  const isTyping = isText || event.target instanceof HTMLSelectElement;
-  if (isTyping || event.ctrlKey || event.altKey || event.metaKey) return;
-  const isButton = event.target instanceof HTMLButtonElement;
-  if (event.key === "Escape") goLive();
-  else if (event.key === "ArrowRight" && event.target !== slider) stepFilm("next").catch(lost);
-  else if (event.key === "ArrowLeft" && event.target !== slider) stepFilm("previous").catch(lost);
-  else if (event.key === " " && !isButton) onLine(event) || toggleFilm().catch(lost);
-  else if (event.key !== "Enter" || !onLine(event)) return;
-  event.preventDefault();
+  if (event.key === "Escape" && !chosen && !stream) goLive();
+  if ((event.key === "Enter" || event.key === " ") && around(event, ".wire")) {
+    event.preventDefault();
+    choose(event);
+  }
 });
-
-slider.addEventListener("input", () => { stopFilm(); look(Number(slider.value)).catch(lost); });
-play.addEventListener("click", () => toggleFilm().catch(lost));
-element("next", HTMLButtonElement).addEventListener("click", () => stepFilm("next").catch(lost));
-element("previous", HTMLButtonElement).addEventListener("click", () => stepFilm("previous").catch(lost));
 element("now", HTMLButtonElement).addEventListener("click", goLive);
 // A link can name the revision to begin with: #500.
 const begin = Number(location.hash.slice(1));
-if (begin > 0) look(begin).catch(lost);
+if (begin > 0) look(begin).catch(failed);
 else goLive();

@@ -1,7 +1,7 @@
 //! The acts of users, as the forms of the page say them.
 
 use serde::Deserialize;
-use squall_lab::faults::{Fault, Row};
+use squall_lab::faults::Fault;
 
 /// The longest command line.
 const LONGEST: usize = 4 << 10;
@@ -34,16 +34,20 @@ pub enum Act {
     Kill(u64),
     /// Send requests to a service (`namespace/name`), or to none any more.
     Load(Option<String>),
-    /// Begin the lesson, do its current step, or end it.
-    Lesson(Lesson),
+    /// An act of a lesson, with what the reader has typed for it.
+    Lesson(Lesson, Option<String>),
 }
 
 /// An act of the lesson.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Lesson {
-    /// Begin it.
+    /// Begin the lesson of the chapter.
     Begin,
+    /// Begin the lesson on testing manifests.
+    Test,
+    /// Bring the cluster into the state of the current step again.
+    Again,
     /// Do the current step.
     Do,
     /// End it.
@@ -63,6 +67,8 @@ pub struct Form {
     kill: Option<u64>,
     load: Option<String>,
     lesson: Option<Lesson>,
+    /// What the user has typed into a field: the end of a command's last word, or a path for a lesson.
+    word: Option<String>,
 }
 
 impl Form {
@@ -82,18 +88,17 @@ impl Form {
                 Ok(Act::Inject(Box::new(fault), None))
             }
             Self { heal: Some(name), .. } => Ok(Act::Heal(some(name))),
+            Self { run: Some(line), word: Some(word), .. } => {
+                let word = some(word.trim().to_owned()).ok_or("the field is empty")?;
+                command(&format!("{line}{}", shlex::try_quote(&word).map_err(|error| error.to_string())?))
+            }
             Self { run: Some(line), .. } => command(&line),
             Self { kill: Some(id), .. } => Ok(Act::Kill(id)),
             Self { load: Some(service), .. } => Ok(Act::Load(some(service))),
-            Self { lesson: Some(lesson), .. } => Ok(Act::Lesson(lesson)),
+            Self { lesson: Some(lesson), word, .. } => Ok(Act::Lesson(lesson, word.and_then(some))),
             _ => Err("the form asks for nothing".to_owned()),
         }
     }
-}
-
-/// Returns the faults that a page offers: all but those at the API, which need more words than a victim.
-pub fn offered() -> impl Iterator<Item = Row> {
-    squall_lab::faults::all().into_iter().filter(|row| row.word != "api")
 }
 
 /// Splits a command line as a shell does. No shell ever sees it.
@@ -119,7 +124,8 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.act()
         };
-        for row in offered() {
+        // Those at the API need more words than a victim.
+        for row in squall_lab::faults::all().into_iter().filter(|row| row.word != "api") {
             let victim = if row.word == "hold" { "controller-leader" } else { "raft-leader" };
             assert!(
                 matches!(inject(&row.word, victim), Ok(Act::Inject(..))),
@@ -141,5 +147,10 @@ mod tests {
         let words = ["get", "pods", "-l", "app=a b"].map(str::to_owned).to_vec();
         assert_eq!(command(" ctl get pods -l 'app=a b' "), Ok(Act::Run("get pods -l 'app=a b'".to_owned(), words)));
         assert!(command("get 'pods").is_err() && command("  ").is_err());
+        let typed = |word: &str| {
+            Form { run: Some("set image x c=".to_owned()), word: Some(word.to_owned()), ..Form::default() }.act()
+        };
+        assert!(matches!(typed("a -n b"), Ok(Act::Run(_, words)) if words == ["set", "image", "x", "c=a -n b"]));
+        assert!(typed(" ").is_err());
     }
 }

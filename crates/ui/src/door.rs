@@ -3,6 +3,8 @@
 //! The page can do everything that the administrator of the cluster can, and other users of the machine can connect to it too.
 //! A browser sends its cookies to all ports of an address, also to one where another user listens. So the page has a path
 //! that nobody can guess, and the cookie is for this path alone.
+//!
+//! Another such path only watches. Whoever knows it may look, any number of times.
 
 use std::fmt::Write;
 
@@ -22,6 +24,8 @@ pub struct Door {
     host: String,
     /// The first part of the page's path.
     room: String,
+    /// The same for those who only watch.
+    gallery: String,
     keys: Mutex<Keys>,
 }
 
@@ -53,13 +57,19 @@ impl Door {
     pub fn of(address: &str) -> Self {
         // Browsers leave out the usual port.
         let host = address.strip_suffix(":80").unwrap_or(address).to_owned();
-        Self { host, room: key(), keys: Mutex::new(Keys { link: key(), browsers: Vec::new() }) }
+        Self { host, room: key(), gallery: key(), keys: Mutex::new(Keys { link: key(), browsers: Vec::new() }) }
     }
 
     /// Returns the path of the page: `/ROOM/`.
     #[must_use]
     pub fn path(&self) -> String {
         format!("/{}/", self.room)
+    }
+
+    /// Returns the path of the page that only watches.
+    #[must_use]
+    pub fn gallery(&self) -> String {
+        format!("/{}/", self.gallery)
     }
 
     /// Returns the link that the next browser can open.

@@ -12,6 +12,7 @@ use squall_process::journal::{Change, Player, Step};
 use tokio::sync::watch;
 use tokio::time::timeout;
 
+use crate::marks::{Mark, Marks, What};
 use crate::picture::Picture;
 
 /// How much the changes of a film may hold together.
@@ -41,6 +42,9 @@ struct Reel {
     changes: VecDeque<Arc<Change>>,
     /// The size of the changes.
     bytes: usize,
+    /// The last revision that changed what is shown.
+    moved: u64,
+    marks: Marks,
 }
 
 impl Film {
@@ -74,6 +78,35 @@ impl Film {
         reel.latest.revision = reel.latest.revision.max(revision);
         drop(reel);
         self.news.send_modify(|count| *count = count.wrapping_add(1));
+    }
+
+    /// Marks something that the store does not know, at a time in milliseconds since 1970.
+    pub(crate) fn mark(&self, time: i64, what: What) {
+        let revision = self.revision_at(time);
+        lock(&self.reel).marks.add(Mark { revision, time, what });
+    }
+
+    /// Returns the marks, oldest first.
+    pub(crate) fn marks(&self) -> Vec<Mark> {
+        lock(&self.reel).marks.all()
+    }
+
+    /// Returns the last revision that changed what is shown.
+    pub(crate) fn moved(&self) -> u64 {
+        lock(&self.reel).moved
+    }
+
+    /// Returns when the picture changed, oldest first.
+    pub(crate) fn times(&self) -> Vec<i64> {
+        let reel = lock(&self.reel);
+        reel.changes.iter().filter(|change| Picture::shows(&change.key)).map(|change| change.author.time_ms).collect()
+    }
+
+    /// Returns the last revision that was written until a time.
+    pub(crate) fn revision_at(&self, time: i64) -> u64 {
+        let reel = lock(&self.reel);
+        let written = reel.changes.partition_point(|change| change.author.time_ms <= time);
+        written.checked_sub(1).and_then(|last| reel.changes.get(last)).map_or(0, |change| change.revision)
     }
 
     /// Returns a counter that increases with each change.
@@ -186,9 +219,13 @@ impl Reel {
                     self.latest.put(key, Some(&value.bytes));
                 }
                 self.latest.revision = player.revision().unwrap_or(0);
+                self.moved = self.latest.revision;
             }
             Step::Changed(change) => {
-                self.latest.put(&change.key, change.value.as_ref().map(|value| &*value.bytes));
+                self.marks.play(&change, &mut self.latest);
+                if Picture::shows(&change.key) {
+                    self.moved = change.revision;
+                }
                 self.latest.revision = change.revision;
                 self.bytes = self.bytes.saturating_add(size(&change));
                 self.changes.push_back(change.into());

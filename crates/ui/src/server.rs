@@ -5,28 +5,30 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
-use axum::extract::{DefaultBodyLimit, Form as Submitted, Path, Query, Request, State};
+use axum::extract::{DefaultBodyLimit, Extension, Form as Submitted, Path, Query, Request, State};
 use axum::http::{HeaderName, StatusCode, header};
 use axum::middleware::{self, Next};
 use axum::response::sse::{Event, KeepAlive, Sse};
 use axum::response::{Html, IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 use axum::{Json, Router};
-use futures_util::Stream;
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::json;
 use squall_api::{Kind, Object};
 use squall_client::{Client, ResourceRef};
+use squall_why::Answer;
 use tokio::net::TcpListener;
-use tokio::sync::{mpsc, oneshot, watch};
+use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 
 use crate::act::Form;
 use crate::door::{Door, Refusal};
 use crate::film::Film;
 use crate::hands::ActRequest;
-use crate::lesson::Language;
-use crate::page;
+use crate::history::History;
+use crate::language::Language;
+use crate::page::{self, Audience, Delivery, Moment, Scene, Seat, Sent};
+use crate::recording::{ASSETS, record};
 use crate::surroundings::Surroundings;
 use crate::viewer::Viewer;
 
@@ -34,6 +36,8 @@ use crate::viewer::Viewer;
 const LONGEST: usize = 16 << 10;
 /// A proxy or a browser may end a stream on which nothing comes.
 const KEPT_ALIVE: Duration = Duration::from_secs(10);
+/// How long a card waits for the answer of `why`.
+const PATIENCE: Duration = Duration::from_secs(1);
 /// The page loads nothing from elsewhere, and runs no script but its own.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; \
                       form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
@@ -42,8 +46,14 @@ const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; i
 pub struct Page {
     /// Lets browsers in.
     pub door: Door,
+    /// The link that only watches.
+    pub gallery: String,
+    /// Has a permit for each browser that may watch.
+    pub watchers: Arc<Semaphore>,
     /// The changes of the store.
     pub film: Arc<Film>,
+    /// The past surroundings.
+    pub history: parking_lot::Mutex<History>,
     /// The surroundings of the store.
     pub around: watch::Receiver<Surroundings>,
     /// Carries out the acts of users.
@@ -54,32 +64,49 @@ pub struct Page {
     pub opened: Box<dyn Fn(&str) + Send + Sync>,
 }
 
-/// Binds the page's address: a port of the loopback interface.
-pub async fn bind(port: u16) -> anyhow::Result<TcpListener> {
-    let address = SocketAddr::from(([127, 0, 0, 1], port));
+/// Binds an address for the page.
+pub async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).await.with_context(|| format!("listening on {address}"))
 }
 
-/// Serves the page until it is dropped.
-pub async fn serve(listener: TcpListener, page: Arc<Page>) -> anyhow::Result<()> {
-    let at = |path: &str| format!("{}{path}", page.door.path());
-    let inside = Router::new()
-        .route(&at(""), get(document))
+/// Serves the page until it is dropped; at the shared address, only for watching.
+pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, page: Arc<Page>) -> anyhow::Result<()> {
+    let room = page.door.path();
+    let driven = shown(&room, Seat::Driver)
+        .route(&format!("{room}do"), post(act))
+        .route(&format!("{room}recording"), get(recording))
+        .layer(middleware::from_fn_with_state(page.clone(), known_browsers))
+        .layer(DefaultBodyLimit::max(LONGEST))
+        .route("/open", get(open))
+        .layer(middleware::from_fn_with_state(page.clone(), own_origin));
+    // Its path is its key, under whatever name the machine is reached.
+    let watched = shown(&page.door.gallery(), Seat::Watcher);
+    let whole = |routes: Router<Arc<Page>>| {
+        let routes = routes.fallback(|| async { refused(Refusal::Stranger) });
+        routes.layer(middleware::map_response(guarded)).with_state(page.clone())
+    };
+    let own = axum::serve(listener, whole(driven.merge(watched.clone())));
+    let served = match shared {
+        Some(shared) => tokio::try_join!(own, axum::serve(shared, whole(watched))).map(drop),
+        None => own.await,
+    };
+    served.context("serving the page")
+}
+
+/// The routes below a path that change nothing.
+fn shown(path: &str, seat: Seat) -> Router<Arc<Page>> {
+    let at = |rest: &str| format!("{path}{rest}");
+    let assets = ASSETS.into_iter().fold(Router::new(), |routes, (name, text)| {
+        let kind = if name.ends_with(".css") { "text/css; charset=utf-8" } else { "text/javascript; charset=utf-8" };
+        routes.route(&at(name), get(move || async move { ([(header::CONTENT_TYPE, kind)], text) }))
+    });
+    assets
+        .route(path, get(document))
         .route(&at("live"), get(live))
         .route(&at("at/{revision}"), get(past))
         .route(&at("why/{revision}"), get(why))
-        .route(&at("do"), post(act))
-        .route(&at("page.js"), get(|| asset("text/javascript", include_str!("../assets/page.js"))))
-        .route(&at("idiomorph.js"), get(|| asset("text/javascript", include_str!("../assets/idiomorph.min.js"))))
-        .route(&at("page.css"), get(|| asset("text/css", include_str!("../assets/page.css"))))
-        .layer(middleware::from_fn_with_state(page.clone(), known_browsers))
-        .layer(DefaultBodyLimit::max(LONGEST));
-    let all = inside
-        .route("/open", get(open))
-        .fallback(|| async { refused(Refusal::Stranger) })
-        .layer(middleware::from_fn_with_state(page.clone(), own_origin))
-        .with_state(page);
-    axum::serve(listener, all).await.context("serving the page")
+        .route(&at("card"), get(card))
+        .layer(Extension(seat))
 }
 
 fn refused(refusal: Refusal) -> Response {
@@ -87,10 +114,13 @@ fn refused(refusal: Refusal) -> Response {
 }
 
 async fn own_origin(State(page): State<Arc<Page>>, request: Request, next: Next) -> Response {
-    let mut response = match page.door.check_origin(request.method(), request.headers()) {
+    match page.door.check_origin(request.method(), request.headers()) {
         Ok(()) => next.run(request).await,
         Err(refusal) => refused(refusal),
-    };
+    }
+}
+
+async fn guarded(mut response: Response) -> Response {
     let headers = [
         (header::CONTENT_SECURITY_POLICY, POLICY),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff"),
@@ -122,10 +152,6 @@ async fn open(State(page): State<Arc<Page>>, Query(Opened { key }): Query<Opened
     ([(header::SET_COOKIE, cookie)], Redirect::to(&page.door.path())).into_response()
 }
 
-async fn asset(kind: &'static str, text: &'static str) -> Response {
-    ([(header::CONTENT_TYPE, format!("{kind}; charset=utf-8"))], text).into_response()
-}
-
 #[derive(Deserialize)]
 struct Asks {
     #[serde(default)]
@@ -133,75 +159,121 @@ struct Asks {
     /// `next` or `previous`: the revision beside the named one that changes what is shown.
     #[serde(default)]
     step: String,
-    /// The key of an object.
+    /// The key of an object, or the name of another thing on the stage.
     #[serde(default)]
     key: String,
+    /// The revision of a card in the past.
+    revision: Option<u64>,
+    /// The time within a revision: processes come and go without a write.
+    time: Option<i64>,
 }
 
-async fn document(Query(asks): Query<Asks>) -> Response {
-    Html(page::document(asks.lang).into_string()).into_response()
+type Asked = (State<Arc<Page>>, Extension<Seat>, Query<Asks>);
+
+async fn document((State(page), Extension(seat), Query(asks)): Asked) -> Response {
+    let audience = Audience { language: asks.lang, seat };
+    Html(page::document(audience, Delivery::Served { gallery: &page.gallery }).into_string()).into_response()
 }
 
-async fn live(
-    State(page): State<Arc<Page>>,
-    Query(asks): Query<Asks>,
-) -> Sse<impl Stream<Item = Result<Event, axum::Error>>> {
-    let viewer = Viewer::of(page.film.clone(), page.around.clone(), asks.lang);
-    let news = futures_util::stream::unfold(viewer, |mut viewer| async move {
+async fn live((State(page), Extension(seat), Query(asks)): Asked) -> Response {
+    let Ok(permit) = (seat == Seat::Watcher).then(|| page.watchers.clone().try_acquire_owned()).transpose() else {
+        return (StatusCode::TOO_MANY_REQUESTS, "too many browsers watch this page").into_response();
+    };
+    let viewer = Viewer::of(page.film.clone(), page.around.clone(), Audience { language: asks.lang, seat });
+    let news = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {
         let news = viewer.next().await?;
-        Some((Event::default().json_data(news), viewer))
+        Some((Event::default().json_data(news), (viewer, permit)))
     });
-    Sse::new(news).keep_alive(KeepAlive::new().interval(KEPT_ALIVE))
+    Sse::new(news).keep_alive(KeepAlive::new().interval(KEPT_ALIVE)).into_response()
 }
 
-async fn past(State(page): State<Arc<Page>>, Path(revision): Path<u64>, Query(asks): Query<Asks>) -> Response {
-    let film = &page.film;
+async fn past(Path(revision): Path<u64>, (State(page), Extension(seat), Query(asks)): Asked) -> Response {
     let wanted = match asks.step.as_str() {
-        "next" => film.neighbour(revision, true),
-        "previous" => film.neighbour(revision, false),
+        "next" => page.film.neighbour(revision, true),
+        "previous" => page.film.neighbour(revision, false),
         _ => {
-            film.reaches(revision).await;
+            page.film.reaches(revision).await;
             Some(revision)
         }
     };
-    // Winding the film over many changes takes a while.
-    let film = film.clone();
-    let looked = tokio::task::spawn_blocking(move || {
-        let range = film.range();
-        let (shown, parts) = film.look_at(wanted.unwrap_or(revision), |picture, change| {
-            let unseen = film.unseen(picture.revision);
-            (picture.revision, page::Sent::default().news(page::past(picture, change, unseen.as_deref())))
-        });
-        json!({
-            "revision": shown, "first": range.start(), "last": range.end(), "isEnd": wanted.is_none(), "parts": parts,
+    wound(move || {
+        let (range, marks, audience) = (page.film.range(), page.film.marks(), Audience { language: asks.lang, seat });
+        page.look_at(wanted.unwrap_or(revision), asks.time, audience, |scene, revision, time| {
+            let (first, last, parts) = (range.start(), range.end(), Sent::default().news(scene.regions(&marks)));
+            Json(json!({"revision": revision, "time": time, "first": first, "last": last, "isEnd": wanted.is_none(), "parts": parts}))
         })
-    });
-    match looked.await {
-        Ok(frame) => Json(frame).into_response(),
-        Err(error) => (StatusCode::INTERNAL_SERVER_ERROR, error.to_string()).into_response(),
+    })
+    .await
+}
+
+async fn card((State(page), Extension(seat), Query(asks)): Asked) -> Response {
+    let audience = Audience { language: asks.lang, seat };
+    // Processes and lines have no answer, and without a quorum nothing has. The card says the rest all the same.
+    let answer =
+        tokio::time::timeout(PATIENCE, explain(&page, asks.revision, &asks.key)).await.ok().and_then(Result::ok);
+    wound(move || {
+        let drawn = |scene: &Scene<'_>| Html(page::card(scene, &asks.key, answer.as_ref()).into_string());
+        if let Some(revision) = asks.revision {
+            return page.look_at(revision, asks.time, audience, |scene, _, _| drawn(scene));
+        }
+        let around = page.around.borrow().clone();
+        page.film.look(|picture| drawn(&Scene::of(picture, &around, Moment::Now, audience)))
+    })
+    .await
+}
+
+async fn recording(State(page): State<Arc<Page>>, Query(asks): Query<Asks>) -> Response {
+    let saved = [(header::CONTENT_DISPOSITION, "attachment; filename=\"squall-recording.html\"")];
+    wound(move || (saved, Html(record(&page.film, &page.history, asks.lang)))).await
+}
+
+/// Answers from a thread of its own: winding the film over many changes takes a while.
+async fn wound<T: IntoResponse + Send + 'static>(look: impl FnOnce() -> T + Send + 'static) -> Response {
+    let looked = tokio::task::spawn_blocking(look).await;
+    looked.map_err(|error| (StatusCode::INTERNAL_SERVER_ERROR, error.to_string())).into_response()
+}
+
+impl Page {
+    /// Calls `look` with the scene at a revision, with that revision and with its time.
+    fn look_at<T>(
+        &self,
+        revision: u64,
+        time: Option<i64>,
+        audience: Audience,
+        look: impl FnOnce(&Scene<'_>, u64, i64) -> T,
+    ) -> T {
+        self.film.look_at(revision, |picture, change| {
+            let time = time.or(change.map(|change| change.author.time_ms)).unwrap_or(0);
+            let (around, unseen) = (self.history.lock().at(time), self.film.unseen(picture.revision));
+            look(
+                &Scene::of(picture, &around, Moment::Past(change, unseen.as_deref()), audience),
+                picture.revision,
+                time,
+            )
+        })
     }
 }
 
 async fn why(State(page): State<Arc<Page>>, Path(revision): Path<u64>, Query(asks): Query<Asks>) -> Response {
-    match explain(&page, revision, &asks.key).await {
-        Ok(answer) => answer.into_response(),
+    match explain(&page, Some(revision), &asks.key).await {
+        Ok(answer) => format!("{} {answer}.", asks.key.rsplit('/').next().unwrap_or_default()).into_response(),
         Err(error) => (StatusCode::UNPROCESSABLE_ENTITY, format!("{error:#}")).into_response(),
     }
 }
 
-/// Explains what an object was waiting for at a revision.
-async fn explain(page: &Page, revision: u64, key: &str) -> anyhow::Result<String> {
+/// Explains what an object was waiting for at a revision, or is now.
+async fn explain(page: &Page, revision: Option<u64>, key: &str) -> anyhow::Result<Answer> {
     let (collection, rest) = key.split_once('/').context("the key names no object")?;
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
-    let kind = Kind::find(group, plural).context("the key names no kind")?;
-    let client = page.client.at(revision);
-    let object = client.get(&ResourceRef::object(kind, namespace, name), "").await?;
-    let object = Object::from_any(&object)?;
-    let time = page.film.time_of(revision);
+    let kind = Kind::find(group, plural)
+        .filter(|kind| squall_why::explains(kind.stored()))
+        .context("nothing explains this kind")?;
+    let client = revision.map_or_else(|| page.client.clone(), |revision| page.client.at(revision));
+    let object = Object::from_any(&client.get(&ResourceRef::object(kind, namespace, name), "").await?)?;
+    let time = revision.and_then(|revision| page.film.time_of(revision));
     let time = time.and_then(|time| Timestamp::from_millisecond(time).ok()).unwrap_or_else(Timestamp::now);
-    let answer = squall_why::explain_at(&client, &object, time).await?.context("nothing explains this kind")?;
-    Ok(format!("{name} {answer}."))
+    squall_why::explain_at(&client, &object, time).await?.context("nothing explains this kind")
 }
 
 async fn act(State(page): State<Arc<Page>>, Submitted(form): Submitted<Form>) -> Response {

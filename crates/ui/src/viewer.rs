@@ -7,14 +7,15 @@ use serde::Serialize;
 use tokio::sync::watch;
 
 use crate::film::Film;
-use crate::lesson::Language;
-use crate::page::{self, Sent};
+use crate::page::{Audience, Moment, Scene, Sent};
 use crate::surroundings::Surroundings;
 
 /// The shortest time between two changes of the page.
 const PAUSE: Duration = Duration::from_millis(100);
 /// A large picture takes long to draw: the pause is this many times as long.
 const REST: u32 = 5;
+/// How far the end of the slider may be behind while nothing that is shown changes.
+const BEHIND: u64 = 20;
 
 /// The changes of the page.
 #[derive(Debug, Serialize)]
@@ -32,16 +33,20 @@ pub struct Viewer {
     film: Arc<Film>,
     news: watch::Receiver<u64>,
     around: watch::Receiver<Surroundings>,
-    language: Language,
+    audience: Audience,
     sent: Sent,
+    /// The last revision that it was told of.
+    last: u64,
+    /// The last one that changed what it was shown.
+    moved: u64,
     /// How long the last picture took; `None` before the first.
     took: Option<Duration>,
 }
 
 impl Viewer {
     /// A browser that has not been sent anything.
-    pub fn of(film: Arc<Film>, around: watch::Receiver<Surroundings>, language: Language) -> Self {
-        Self { news: film.news(), film, around, language, sent: Sent::default(), took: None }
+    pub fn of(film: Arc<Film>, around: watch::Receiver<Surroundings>, audience: Audience) -> Self {
+        Self { news: film.news(), film, around, audience, sent: Sent::default(), last: 0, moved: 0, took: None }
     }
 
     /// Waits for news. Returns `None` at the end.
@@ -49,20 +54,24 @@ impl Viewer {
         loop {
             if let Some(took) = self.took {
                 tokio::time::sleep(PAUSE.max(took.saturating_mul(REST))).await;
+                // Most writes of an idle cluster renew Leases.
+                let is_news = |_: &u64| self.film.moved() != self.moved;
                 let changed = tokio::select! {
-                    changed = self.news.changed() => changed,
+                    changed = self.news.wait_for(is_news) => changed.map(drop),
                     changed = self.around.changed() => changed,
                 };
                 changed.ok()?;
             }
             let start = Instant::now();
-            self.news.borrow_and_update();
+            self.moved = self.film.moved();
             let around = self.around.borrow_and_update().clone();
-            let regions = self.film.look(|picture| page::live(picture, &around, self.language));
-            let parts = self.sent.news(regions);
+            let marks = self.film.marks();
+            let regions =
+                self.film.look(|picture| Scene::of(picture, &around, Moment::Now, self.audience).regions(&marks));
+            let (parts, range) = (self.sent.news(regions), self.film.range());
             self.took = Some(start.elapsed());
-            if !parts.is_empty() {
-                let range = self.film.range();
+            if !parts.is_empty() || *range.end() > self.last + BEHIND {
+                self.last = *range.end();
                 return Some(News { first: *range.start(), last: *range.end(), parts });
             }
         }

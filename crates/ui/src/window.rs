@@ -1,23 +1,32 @@
 //! The web page of a running cluster.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
+use anyhow::ensure;
 use squall_cluster::Cluster;
 use tokio::net::TcpListener;
-use tokio::sync::{mpsc, watch};
+use tokio::sync::{Notify, Semaphore, mpsc, watch};
 
 use crate::door::Door;
 use crate::film::{Film, MOST};
-use crate::hands::Hands;
+use crate::hands::{Hands, Senses};
+use crate::sentence::keep_asking;
 use crate::server::{Page, bind, serve};
-use crate::surroundings::{Surroundings, keep_looking};
+use crate::surroundings::{Answers, Surroundings, keep_looking};
 
 /// How many requests to do something may wait.
 const WAITING: usize = 16;
+/// How many browsers may watch at once.
+const WATCHERS: usize = 64;
 
 /// The web page of a cluster, which listens and is not served yet.
 pub struct Window {
     listener: TcpListener,
+    /// Listens for those who watch from other machines.
+    shared: Option<TcpListener>,
+    /// The address in the link that only watches.
+    watched: SocketAddr,
     door: Door,
     cluster: Cluster,
 }
@@ -25,9 +34,19 @@ pub struct Window {
 impl Window {
     /// Binds a port of the loopback interface; 0 for any that is free.
     pub async fn open(cluster: Cluster, port: u16) -> anyhow::Result<Self> {
-        let listener = bind(port).await?;
-        let door = Door::of(&listener.local_addr()?.to_string());
-        Ok(Self { listener, door, cluster })
+        let listener = bind(SocketAddr::from(([127, 0, 0, 1], port))).await?;
+        let watched = listener.local_addr()?;
+        Ok(Self { listener, shared: None, watched, door: Door::of(&watched.to_string()), cluster })
+    }
+
+    /// Serves the page that only watches at another address too. Returns its link.
+    pub async fn share(&mut self, address: SocketAddr) -> anyhow::Result<String> {
+        ensure!(
+            !address.ip().is_unspecified(),
+            "no link leads to {address}: name the address at which others reach this machine"
+        );
+        self.watched = self.shared.insert(bind(address).await?).local_addr()?;
+        Ok(self.gallery())
     }
 
     /// Returns the link that lets the first browser in.
@@ -36,27 +55,35 @@ impl Window {
         self.door.link()
     }
 
+    fn gallery(&self) -> String {
+        format!("http://{}{}", self.watched, self.door.gallery())
+    }
+
     /// Serves the page. Whenever a link was used, calls `opened` with the next. Returns only with an error.
     pub async fn serve(self, opened: impl Fn(&str) + Send + Sync + 'static) -> anyhow::Result<()> {
-        let client = self.cluster.client()?;
-        let film = Arc::new(Film::of_size(MOST));
+        let (client, folder, gallery) = (self.cluster.client()?, self.cluster.folder().to_owned(), self.gallery());
         let (shown, around) = watch::channel(Surroundings::default());
-        let (ask, asked) = mpsc::channel(WAITING);
         let (seen, processes) = watch::channel(Surroundings::default());
-        let folder = self.cluster.folder().to_owned();
-        let hands = Hands::of(self.cluster, &film, processes)?;
-        let page = Page {
+        let (answered, answers) = watch::channel(Answers::default());
+        let ((ask, asked), acted) = (mpsc::channel(WAITING), Notify::new());
+        let page = Arc::new(Page {
             door: self.door,
-            film: film.clone(),
+            gallery,
+            watchers: Arc::new(Semaphore::new(WATCHERS)),
+            film: Arc::new(Film::of_size(MOST)),
+            history: parking_lot::Mutex::default(),
             around,
             hands: ask,
             client: client.clone(),
             opened: Box::new(opened),
-        };
+        });
+        let (film, history) = (&*page.film, &page.history);
+        let hands = Hands::of(self.cluster, Senses { film, history, processes, acted: &acted, answers })?;
         tokio::select! {
-            served = serve(self.listener, Arc::new(page)) => served,
+            served = serve(self.listener, self.shared, page.clone()) => served,
             error = film.follow(client.journal(0, true)) => Err(error.into()),
-            () = keep_looking(&folder, &client, &seen) => Ok(()),
+            () = keep_looking(&folder, &client, &seen, &acted) => Ok(()),
+            () = keep_asking(film, &client, &answered) => Ok(()),
             () = hands.work(asked, &shown) => Ok(()),
         }
     }

@@ -62,6 +62,12 @@ impl Answer {
         })
     }
 
+    /// Returns the kind and the name of an object that a pod needs and that does not exist: `config map`, `settings`.
+    #[must_use]
+    pub fn lacks(&self) -> Option<(&'static str, &str)> {
+        absent(&self.says)
+    }
+
     /// The remedies for StatefulSets, DaemonSets, Jobs, CronJobs and claims.
     fn of_workload(&self) -> Option<String> {
         let says = self.says.as_str();
@@ -124,10 +130,13 @@ fn missing(says: &str) -> Option<String> {
         let kind = if rest.contains(" in Secret ") { "secret" } else { "config map" };
         return Some(format!("add the key {key} to the {kind} {name}, or remove it from the pod"));
     }
+    absent(says).map(|(kind, name)| format!("create the {kind} {name}, or remove it from the pod"))
+}
+
+fn absent(says: &str) -> Option<(&'static str, &str)> {
     NEEDED.iter().find_map(|(word, kind)| {
         let name = [format!("{word} \""), format!("{word}s \"")].iter().find_map(|start| quoted(says, start))?;
-        says.contains(&format!("\"{name}\" not found"))
-            .then(|| format!("create the {kind} {name}, or remove it from the pod"))
+        says.contains(&format!("\"{name}\" not found")).then_some((*kind, name))
     })
 }
 

@@ -22,9 +22,14 @@ pub async fn run(args: UiArgs) -> Result<(), Failure> {
             Some(journal) => replay(journal, &replayed).await?,
             None => Cluster::open(&cluster_folder(&args.dir)?, Lifetime::Detached)?,
         };
-        let window = Window::open(cluster, args.port).await?;
+        let mut window = Window::open(cluster, args.port).await?;
+        let shared = match args.share {
+            Some(address) => Some(window.share(address).await?),
+            None => None,
+        };
         let begin = args.revision.map(|revision| format!("#{revision}")).unwrap_or_default();
         line(&format!("Open this link. It works once: {}{begin}", window.link()));
+        shared.iter().for_each(|link| line(&format!("For all who only watch: {link}")));
         line("Press Ctrl-C to end.");
         Ok(window.serve(move |next| line(&format!("Opened. For another browser: {next}{begin}"))).await?)
     };

@@ -1,18 +1,19 @@
 //! `ctl ui`: clicked by a browser, and attacked.
 
-use std::path::Path;
+use std::time::{Duration, Instant};
 
 use anyhow::Context;
 use rustix::process::Signal;
+use squall_client::wait_for;
 use squall_tests::browser::Browser;
 use squall_tests::processes::{folder_of_cluster, nothing_runs_in, send};
-use squall_tests::{Ctl, Scratch};
+use squall_tests::{Ctl, Scratch, holds};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
 
-/// A folder for screenshots. With it, the test makes those of the README.
-const PICTURES: &str = "SQUALL_PICTURES";
+/// The number of steps with a button in the lesson of the chapter.
+const STEPS: usize = 11;
 
 /// `ctl ui` on a cluster.
 struct Served {
@@ -42,83 +43,99 @@ impl Served {
 #[expect(clippy::print_stderr, reason = "a test that does nothing has to say so")]
 async fn opened(ctl: &Ctl) -> anyhow::Result<Option<(Served, Browser)>> {
     let mut served = Served::start(ctl, "ui")?;
-    let browser = Browser::open(&served.link().await?, 1100, 900).await?;
+    let browser = Browser::open(&served.link().await?, 1280, 800).await?;
     if browser.is_none() {
         eprintln!("skipped: the page is not tried, chromium is not installed here");
     }
     Ok(browser.map(|browser| (served, browser)))
 }
 
-async fn take(browser: &Browser, name: &str) -> anyhow::Result<()> {
-    match std::env::var_os(PICTURES) {
-        Some(folder) => browser.picture(&Path::new(&folder).join(format!("{name}.webp"))).await,
-        None => Ok(()),
-    }
+/// Waits until the lesson waits for its reader at a step.
+async fn at_step(browser: &Browser, step: usize) -> anyhow::Result<()> {
+    browser.until(&format!("document.querySelector('[data-phase=Reading] h2')?.innerText.startsWith('{step}. ')")).await
+}
+
+/// Opens the card of a thing, and presses a button on it.
+async fn act_on(browser: &Browser, thing: &str, button: &str) -> anyhow::Result<()> {
+    browser.click(thing).await?;
+    browser.click(&format!("#card:popover-open {button}")).await
+}
+
+fn shows(selector: &str) -> String {
+    format!("document.querySelector({selector:?}) !== null")
 }
 
 #[tokio::test]
 async fn a_newcomer_gets_through_the_chapter_with_the_page_alone() {
-    let (_folder, ctl) = Scratch::new().unwrap();
-    ctl.succeed("cluster up --detach --links").await.unwrap();
+    let (folder, ctl) = Scratch::new().unwrap();
+    ctl.succeed("cluster up --detach").await.unwrap();
     let Some((_served, browser)) = opened(&ctl).await.unwrap() else { return };
-    browser.click("#lesson button.main").await.unwrap();
-    for step in 1..=10 {
-        browser
-            .until(&format!("document.querySelector('#lesson h2')?.innerText.startsWith('{step}. ')"))
-            .await
-            .unwrap();
+    browser.click("#lesson [value=begin]").await.unwrap();
+    for step in 1..=STEPS {
+        at_step(&browser, step).await.unwrap();
         match step {
             4 => {
-                // Both versions answer, and go on to do so.
-                browser.until("document.querySelectorAll('#load rect.v2').length > 3").await.unwrap();
-                take(&browser, "client-update").await.unwrap();
+                // Somebody else takes the update's pod away. The lesson notices, and gets back to this step.
+                ctl.succeed("delete rc kubia-v2").await.unwrap();
+                browser.click("[data-phase=Astray] [value=again]").await.unwrap();
+                at_step(&browser, step).await.unwrap();
             }
-            9 => take(&browser, "leader-killed").await.unwrap(),
+            5 => browser.until_text("1 of 3: only a client can finish this update").await.unwrap(),
+            6 => browser.until_text("Every request fails").await.unwrap(),
+            9 => browser.until(&shows(".managers .dead")).await.unwrap(),
             _ => {}
         }
-        browser.click("#lesson button.main").await.unwrap();
+        browser.click("#lesson [value=do]").await.unwrap();
     }
-    browser.until("document.querySelector('#lesson h2') === null").await.unwrap();
-    assert!(browser.text().await.unwrap().contains("Deployment kubia complete"));
+    at_step(&browser, STEPS + 1).await.unwrap();
+    browser.until_text("complete: 3 of 3 run v1").await.unwrap();
+    assert_eq!(browser.value(&shows(".dead, #faults li")).await.unwrap(), false);
 
-    // The film goes back to the write that undid the rollout, and says why its state was what it was.
-    browser.click("#previous").await.unwrap();
-    browser.until("document.body.classList.contains('again')").await.unwrap();
-    for _ in 0..5 {
-        let before = browser.value("document.querySelector('#shown').value").await.unwrap();
-        browser.click("#previous").await.unwrap();
-        browser.until(&format!("document.querySelector('#shown').value !== {before}")).await.unwrap();
-    }
-    take(&browser, "film").await.unwrap();
-    browser.click("#now").await.unwrap();
-    browser.until("!document.body.classList.contains('again')").await.unwrap();
+    // The film has the processes and the requests of each mark, and so has a recording without its server.
+    let is_at_kill = format!("{} && {}", shows(".managers .dead"), shows(".columns .v2"));
+    let kill = "#marks [data-tip*='controller-manager'].fault";
+    browser.value(&format!("document.querySelector({kill:?}).click()")).await.unwrap();
+    browser.until(&format!("{is_at_kill} && {}", shows(".again #write h2"))).await.unwrap();
+    let recording = browser.value("fetch('recording').then((answer) => answer.text())").await.unwrap();
+    let file = folder.path().join("recording.html");
+    std::fs::write(&file, recording.as_str().unwrap()).unwrap();
+    ctl.succeed("cluster down").await.unwrap();
+    browser.go(&format!("file://{}", file.display())).await.unwrap();
+    browser.until(&shows(&format!(".playing {kill}"))).await.unwrap();
+    browser.value(&format!("document.querySelector({kill:?}).click()")).await.unwrap();
+    browser.until(&is_at_kill).await.unwrap();
 }
 
 #[tokio::test]
-async fn a_leader_dies_and_another_leads_by_clicks() {
+async fn things_are_broken_and_healed_by_clicks_on_them() {
     let (_folder, ctl) = Scratch::new().unwrap();
     ctl.succeed("cluster up --detach --links").await.unwrap();
+    ctl.succeed("create deployment kubia --image=luksa/kubia:v1 --replicas=3").await.unwrap();
+    ctl.succeed("expose deployment kubia --port=8080").await.unwrap();
     let Some((_served, browser)) = opened(&ctl).await.unwrap() else { return };
-    let leader = "document.querySelector('.member.leader text')?.textContent";
-    browser.until(&format!("{leader}?.startsWith('apiserver')")).await.unwrap();
-    let first = browser.value(leader).await.unwrap().as_str().unwrap().to_owned();
-    browser.click(&format!("[aria-label='kill {first}']")).await.unwrap();
-    browser.until(&format!("{leader}?.startsWith('apiserver') && {leader} !== '{first}'")).await.unwrap();
-    browser.click(&format!("[aria-label='start {first}']")).await.unwrap();
-    browser.until_text("No faults are in force.").await.unwrap();
+    browser.until_text("complete: 3 of 3 run v1").await.unwrap();
+    browser.click("#load button").await.unwrap();
+    browser.until_text("All users are served").await.unwrap();
 
-    let line = "between apiserver-0 and apiserver-1";
-    browser.click(&format!("[aria-label='cut the line {line}']")).await.unwrap();
-    browser.until_text("apiserver-0 ↔ apiserver-1: cut").await.unwrap();
-    browser.click(&format!("[aria-label='restore the line {line}']")).await.unwrap();
-    browser.until_text("No faults are in force.").await.unwrap();
+    act_on(&browser, "#apiservers .leader", "[value=kill]").await.unwrap();
+    browser.until(&format!("{} && {}", shows("#apiservers .dead"), shows("#apiservers .leader"))).await.unwrap();
+    browser.until(&shows(".flags .takeover")).await.unwrap();
+    act_on(&browser, "#apiservers .dead", "[name=heal]").await.unwrap();
+    browser.until("document.querySelectorAll('.member.follower').length === 2").await.unwrap();
 
-    // Any fault of the lab, with its receipt.
-    browser.value("document.querySelector('#inject').value = 'slowDisk'").await.unwrap();
-    browser.click("#break").await.unwrap();
-    browser.until("document.querySelector('#faults li')?.innerText.includes('apiserver-')").await.unwrap();
-    browser.click("#faults button").await.unwrap();
-    browser.until("document.querySelector('#notice').innerText.startsWith('healed disk-1')").await.unwrap();
+    let line = "[data-thing='link/apiserver-0/apiserver-1']";
+    act_on(&browser, line, ".harm").await.unwrap();
+    act_on(&browser, &format!("{line}.cut"), "[name=heal]").await.unwrap();
+    browser.until("document.querySelector('#notice').innerText.startsWith('healed cut-1')").await.unwrap();
+
+    // A version whose pods are all ready, and useless.
+    act_on(&browser, ".workload h3 button", "[value*='kubia:v3']").await.unwrap();
+    browser.until_text("complete, but every request to v3 fails").await.unwrap();
+    browser.until(&shows(".columns [data-tip*='HTTP 500 Internal Server Error (v3)']")).await.unwrap();
+    let needy = r#"[{"op":"add","path":"/spec/template/spec/containers/0/envFrom","value":[{"configMapRef":{"name":"settings"}}]}]"#;
+    ctl.succeed(&format!("patch deployment kubia --type=json -p {needy}")).await.unwrap();
+    browser.until_text("stuck: config map settings is missing").await.unwrap();
+    browser.until_text("create the config map settings").await.unwrap();
 
     // Names and messages of others stay text.
     browser.click("#run").await.unwrap();
@@ -128,12 +145,110 @@ async fn a_leader_dies_and_another_leads_by_clicks() {
     assert_eq!(browser.value("document.querySelectorAll('img').length").await.unwrap(), 0);
 }
 
-/// Sends a request as it is, and returns the head of the answer.
+/// The page as a program sees it.
+struct Visit {
+    host: String,
+    path: String,
+    cookie: String,
+}
+
+impl Visit {
+    async fn by(link: &str) -> anyhow::Result<Self> {
+        let (host, path) = link.trim_start_matches("http://").split_once('/').context("no link")?;
+        let opened = raw(host, &get(path, "")).await?;
+        Ok(Self { host: host.to_owned(), path: header(&opened, "location: /"), cookie: cookie(&opened) })
+    }
+
+    /// Returns the whole page as it is now, in the form of its first event.
+    async fn live(&self) -> anyhow::Result<String> {
+        let mut stream = BufReader::new(TcpStream::connect(&self.host).await?);
+        stream
+            .write_all(get(&format!("{}live", self.path), &self.cookie).replace("HOST", &self.host).as_bytes())
+            .await?;
+        let mut lines = stream.lines();
+        loop {
+            let line = lines.next_line().await?.context("the stream ended")?;
+            if line.starts_with("data: ") {
+                return Ok(line.replace('\\', ""));
+            }
+        }
+    }
+
+    async fn post(&self, body: &str) -> anyhow::Result<String> {
+        raw(&self.host, &post(&self.path, &format!("{}Origin: http://HOST\r\n", self.cookie), body)).await
+    }
+
+    /// Waits for the page to have all these texts.
+    async fn until(&self, texts: &[&str]) -> anyhow::Result<()> {
+        let has_all = async || {
+            let page = self.live().await.map_err(|error| error.to_string())?;
+            holds(texts.iter().all(|text| page.contains(text)), page)
+        };
+        Ok(wait_for(&texts.join(" and "), has_all).await?)
+    }
+}
+
+/// Takes the lesson of the chapter. The reader looks at each step for so long, and it has to wait all the time.
+async fn read_slowly(pace: Duration) -> anyhow::Result<()> {
+    let (_folder, ctl) = Scratch::new()?;
+    ctl.succeed("cluster up --detach").await?;
+    let mut served = Served::start(&ctl, "ui")?;
+    let visit = Visit::by(&served.link().await?).await?;
+    visit.until(&["controller-manager-1"]).await?;
+    visit.post("lesson=begin").await?;
+    let mut looks = tokio::time::interval(Duration::from_secs(1));
+    for step in 1..=STEPS + 1 {
+        let waits = ["data-phase=\"Reading\"", &format!("<h2>{step}. ")];
+        visit.until(&waits).await?;
+        let start = Instant::now();
+        while start.elapsed() < pace {
+            looks.tick().await;
+            let page = visit.live().await?;
+            anyhow::ensure!(waits.iter().all(|text| page.contains(text)), "step {step} did not wait: {page}");
+        }
+        visit.post(if step > STEPS { "lesson=end" } else { "lesson=do" }).await?;
+    }
+    visit.until(&["complete: 3 of 3 run v1", "All users are served", "<div id=\"faults-all\"></div>"]).await
+}
+
+#[tokio::test]
+#[ignore = "it takes 25 minutes; ./check full runs it"]
+async fn the_lesson_is_right_at_any_pace() {
+    let [quick, slow, slowest] = [0, 30, 120].map(|seconds| read_slowly(Duration::from_secs(seconds)));
+    tokio::try_join!(quick, slow, slowest).unwrap();
+}
+
+#[tokio::test]
+async fn a_watcher_sees_no_secret_and_changes_nothing() {
+    let (_folder, ctl) = Scratch::new().unwrap();
+    ctl.succeed("cluster up --detach --nodes 1").await.unwrap();
+    let mut served = Served::start(&ctl, "ui --share 127.0.0.1:0").unwrap();
+    let driver = Visit::by(&served.link().await.unwrap()).await.unwrap();
+    let link = served.link().await.unwrap();
+    let (host, path) = link.trim_start_matches("http://").split_once('/').unwrap();
+    let watcher = Visit { host: host.to_owned(), path: path.to_owned(), cookie: String::new() };
+
+    ctl.succeed("create configmap vault --from-literal=a=b").await.unwrap();
+    driver.post("run=label+configmap+vault+word%3Dsesame").await.unwrap();
+    driver.until(&["sesame", "labeled"]).await.unwrap();
+    let page = watcher.live().await.unwrap();
+    assert!(page.contains("node-0") && !page.contains("sesame") && !page.contains("<form"), "{page}");
+    let revision = ctl.succeed("get configmap vault -o jsonpath={.metadata.resourceVersion}").await.unwrap().stdout;
+    for (visit, sees) in [(&driver, true), (&watcher, false)] {
+        let frame = raw(&visit.host, &get(&format!("{}at/{revision}", visit.path), &visit.cookie)).await.unwrap();
+        assert_eq!((frame.contains("default/vault"), frame.contains("sesame")), (true, sees), "{frame}");
+    }
+    assert!(watcher.post("inject=kill&of=node-0").await.unwrap().starts_with("HTTP/1.1 403"));
+    let elsewhere = Visit { host: watcher.host, ..driver };
+    assert!(elsewhere.post("inject=kill&of=node-0").await.unwrap().starts_with("HTTP/1.1 403"));
+}
+
+/// Sends a request as it is, and returns the answer.
 async fn raw(host: &str, request: &str) -> anyhow::Result<String> {
     let mut stream = TcpStream::connect(host).await?;
     stream.write_all(request.replace("HOST", host).as_bytes()).await?;
     let mut answer = Vec::new();
-    stream.take(4_096).read_to_end(&mut answer).await?;
+    stream.take(1 << 20).read_to_end(&mut answer).await?;
     Ok(String::from_utf8_lossy(&answer).into_owned())
 }
 
@@ -160,6 +275,14 @@ async fn an_earlier_run_is_shown_again() {
 
 fn get(path: &str, more: &str) -> String {
     format!("GET /{path} HTTP/1.1\r\nHost: HOST\r\nConnection: close\r\n{more}\r\n")
+}
+
+fn post(page: &str, more: &str, body: &str) -> String {
+    format!(
+        "POST /{page}do HTTP/1.1\r\nHost: HOST\r\nConnection: close\r\n{more}Content-Length: {}\r\n\
+         Content-Type: application/x-www-form-urlencoded\r\n\r\n{body}",
+        body.len()
+    )
 }
 
 /// Returns the value of a header after its name; empty without it.
@@ -198,16 +321,8 @@ async fn strangers_are_refused() {
         assert!(is(&raw(host, &get(&path, "")).await.unwrap(), "403"), "{path} without the cookie");
     }
     // A page of another origin, and a name of others that leads here.
-    let body = "run=get+pods";
-    let post = |more: &str| {
-        format!(
-            "POST /{page}do HTTP/1.1\r\nHost: HOST\r\nConnection: close\r\n{cookie}{more}Content-Length: {}\r\n\
-             Content-Type: application/x-www-form-urlencoded\r\n\r\n{body}",
-            body.len()
-        )
-    };
     for (more, code) in [("", "403"), ("Origin: http://127.0.0.1:1\r\n", "403"), ("Origin: http://HOST\r\n", "200")] {
-        let answer = raw(host, &post(more)).await.unwrap();
+        let answer = raw(host, &post(&page, &format!("{cookie}{more}"), "run=get+pods")).await.unwrap();
         assert!(is(&answer, code), "{more}: {answer}");
     }
     let rebound = format!("GET /{page} HTTP/1.1\r\nHost: evil.example\r\nConnection: close\r\n{cookie}\r\n");

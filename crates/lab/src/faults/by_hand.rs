@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::Context;
 use serde::Serialize;
 use squall_cluster::{Cluster, MemberName, ProcessState, Role, member_of};
-use squall_process::faults::{InForce, What};
+use squall_process::faults::{InForce, LinkFault, What};
 
 use super::inside::in_words;
 use super::{Fault, recognise};
@@ -34,6 +34,9 @@ pub struct Injected {
     pub text: String,
     /// Its effect so far.
     pub receipt: String,
+    /// The link that it breaks, if it is a fault of one.
+    #[serde(skip)]
+    pub link: Option<LinkFault>,
     /// The unit of its receipt.
     #[serde(skip)]
     unit: Option<&'static str>,
@@ -95,13 +98,14 @@ pub async fn remember(cluster: &Cluster, name: &str, before: &[Injected]) -> any
 
 impl Injected {
     /// Whether it is known by its process, which is stopped or frozen.
-    fn is_of_process(&self) -> bool {
+    #[must_use]
+    pub fn is_of_process(&self) -> bool {
         self.name == self.member.to_string()
     }
 }
 
 fn of_process(member: MemberName, text: &str) -> Injected {
-    Injected { name: member.to_string(), member, text: text.to_owned(), receipt: String::new(), unit: None }
+    Injected { name: member.to_string(), member, text: text.to_owned(), receipt: String::new(), link: None, unit: None }
 }
 
 async fn listed(cluster: &Cluster, member: MemberName) -> Vec<Injected> {
@@ -124,7 +128,8 @@ fn read(member: MemberName, in_force: InForce) -> Option<Injected> {
     }
     let effect = recognise(fault.what.as_ref()?)?;
     let receipt = in_force.receipt.map(|receipt| in_words(&receipt, effect.unit)).unwrap_or_default();
-    Some(Injected { name: fault.name, member, text: effect.text, receipt, unit: effect.unit })
+    let link = if let Some(What::Link(link)) = fault.what { Some(link) } else { None };
+    Some(Injected { name: fault.name, member, text: effect.text, receipt, link, unit: effect.unit })
 }
 
 /// Returns an unused name, like `cut-1`: the last word of the fault's name and a number.

@@ -1,175 +1,168 @@
-//! The chapter as a lesson: each step says what to do and why, and sees for itself when it is done.
+//! Lessons that wait for their reader. Each step describes a state of the cluster that lasts until the reader acts; it is
+//! done when the state of the next step holds.
 //!
-//! `english` and `korean` have the words.
+//! `chapter` and `manifests` are the two lessons.
 
-mod english;
-mod korean;
+mod chapter;
+mod manifests;
 
-use serde::Deserialize;
-use squall_cluster::{ProcessState, Role};
-
-use crate::picture::{Picture, PodState};
+use crate::language::Text;
+use crate::picture::Picture;
 use crate::surroundings::{Command, Surroundings};
 
-/// A language of the lesson.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
-pub enum Language {
-    /// English.
+pub use chapter::{CLEAN_UP, UPDATE, files};
+pub use manifests::{SAMPLE, test};
+
+/// A lesson.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Course {
+    /// Chapter 9: an update that a client drives, and one that is declared.
     #[default]
-    #[serde(rename = "en")]
-    English,
-    /// Korean.
-    #[serde(rename = "ko")]
-    Korean,
+    Chapter,
+    /// The reader's own manifests under `squall test`.
+    Manifests,
 }
 
-/// The words of a step.
-#[derive(Debug, Clone, Copy)]
-pub struct Words {
-    /// Its heading.
-    pub title: &'static str,
-    /// The text: the reason for the step, and where to look.
-    pub text: &'static str,
-    /// The text of its button.
-    pub button: &'static str,
+impl Course {
+    /// Returns its steps. The last one has nothing to do.
+    pub const fn steps(self) -> &'static [Step] {
+        match self {
+            Self::Chapter => chapter::STEPS,
+            Self::Manifests => manifests::STEPS,
+        }
+    }
 }
 
-/// The deed of a step's button.
+/// A step of a lesson.
+#[derive(Debug)]
+pub struct Step {
+    /// Whether the cluster is as the text says.
+    pub holds: fn(&Picture, &Surroundings) -> bool,
+    pub title: Text,
+    /// What is to be seen, and why the next thing is done.
+    pub text: Text,
+    /// The words on its button, and what it does.
+    pub button: Option<(Text, Deed)>,
+}
+
+/// What a step's button does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deed {
     /// It runs a command.
     Run(&'static str),
+    /// It tests the manifests that the reader names.
+    Test,
     /// It sends requests to a service.
     Load(&'static str),
-    /// It kills the command with this first word.
+    /// It kills the command with this line.
     Kill(&'static str),
     /// It injects a fault.
     Fault(&'static str),
+    /// It heals all faults.
+    Heal,
 }
 
-/// A step of the lesson.
-#[derive(Debug)]
-pub struct Step {
-    /// The deed of its button.
-    pub deed: Deed,
-    /// Whether the user has done it.
-    pub is_done: fn(&Picture, &Surroundings) -> bool,
+/// What a step waits for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Phase {
+    /// For the reader.
+    #[default]
+    Reading,
+    /// For the cluster: the button was pressed.
+    Doing,
+    /// For the reader, since the cluster is not as the text says any more.
+    Astray,
+    /// For the cluster: the earlier steps are done again.
+    SettingUp,
 }
 
-/// The steps. First the update that a client drives, and its death; then a Deployment, and the death of its controller.
-pub const STEPS: [Step; 10] = [
-    Step {
-        deed: Deed::Run("create -f kubia-rc-and-service-v1.yaml"),
-        is_done: |picture, _| ready_of(picture, "kubia-v1") >= 3,
-    },
-    Step {
-        deed: Deed::Load("default/kubia"),
-        is_done: |_, around| {
-            let load = around.load.iter().flat_map(|load| &load.periods);
-            load.flat_map(|period| period.answered.values()).sum::<usize>() > 0
-        },
-    },
-    Step {
-        deed: Deed::Run("rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2 --update-period=5s"),
-        is_done: |picture, _| ready_of(picture, "kubia-v2") >= 1,
-    },
-    Step {
-        deed: Deed::Kill("rolling-update"),
-        is_done: |_, around| last(around, "rolling-update").is_some_and(|command| command.code.is_some()),
-    },
-    Step {
-        deed: Deed::Run("delete rc kubia-v1 kubia-v2"),
-        is_done: |picture, _| !picture.sets.values().any(|set| set.is_controller() && set.name.starts_with("kubia-v")),
-    },
-    Step {
-        deed: Deed::Run("create -f kubia-deployment-slow-v1.yaml"),
-        is_done: |picture, _| is_complete(picture, "luksa/kubia:v1"),
-    },
-    Step {
-        deed: Deed::Run("set image deployment kubia nodejs=luksa/kubia:v2"),
-        is_done: |picture, _| picture.deployments.values().any(|one| one.image == "luksa/kubia:v2"),
-    },
-    Step {
-        deed: Deed::Fault(r#"{"kill":"controller-leader"}"#),
-        is_done: |_, around| {
-            let killed = |one: &squall_cluster::Standing| {
-                one.member.role == Role::ControllerManager && one.state == ProcessState::Stopped
-            };
-            around.members.iter().any(killed)
-        },
-    },
-    Step {
-        deed: Deed::Run("rollout status deployment kubia"),
-        is_done: |picture, around| {
-            last(around, "rollout status").is_some_and(|command| command.code.is_some())
-                && is_complete(picture, "luksa/kubia:v2")
-        },
-    },
-    Step {
-        deed: Deed::Run("rollout undo deployment kubia"),
-        is_done: |picture, _| is_complete(picture, "luksa/kubia:v1"),
-    },
-];
+/// How far a lesson is.
+#[derive(Debug, Clone, Copy)]
+pub struct Progress {
+    pub course: Course,
+    /// The step whose state the cluster had last; `None` until it is cleared for the first.
+    reached: Option<usize>,
+    /// The step that the reader sees. Those before it are done without asking.
+    pub step: usize,
+    phase: Phase,
+}
 
-/// Returns the words of a step.
-#[must_use]
-pub fn words(step: usize, language: Language) -> Option<&'static Words> {
-    match language {
-        Language::English => english::STEPS.get(step),
-        Language::Korean => korean::STEPS.get(step),
+impl Progress {
+    /// A lesson that is set up for a step, while its objects are being removed.
+    pub const fn towards(course: Course, step: usize) -> Self {
+        Self { course, reached: None, step, phase: Phase::Doing }
+    }
+
+    /// Returns what the reader's step waits for.
+    pub fn phase(&self) -> Phase {
+        if self.reached == Some(self.step) { self.phase } else { Phase::SettingUp }
+    }
+
+    /// Whether the last step is reached.
+    pub fn is_over(&self) -> bool {
+        self.reached.is_some_and(|reached| reached + 1 == self.course.steps().len())
+    }
+
+    /// Presses the button. Returns its deed, or `None` if it is not the time for it.
+    pub fn press(&mut self) -> Option<Deed> {
+        let (_, deed) = self.course.steps().get(self.reached?)?.button.filter(|_| self.phase == Phase::Reading)?;
+        self.phase = Phase::Doing;
+        Some(deed)
+    }
+
+    /// The deed has failed: the reader decides how it goes on.
+    pub fn fail(&mut self) {
+        (self.reached, self.phase) = (Some(self.step), Phase::Astray);
+    }
+
+    /// Looks at the cluster. Returns a deed that is to be done without the reader.
+    pub fn look(&mut self, picture: &Picture, around: &Surroundings) -> Option<Deed> {
+        let holds = |step: usize| self.course.steps().get(step).is_some_and(|step| (step.holds)(picture, around));
+        let next = self.reached.map_or(0, |reached| reached + 1);
+        if holds(next) {
+            (self.reached, self.step, self.phase) = (Some(next), self.step.max(next), Phase::Reading);
+        } else if self.phase != Phase::Doing && !self.is_over() {
+            self.phase = if self.reached.is_some_and(holds) { Phase::Reading } else { Phase::Astray };
+        }
+        if self.reached < Some(self.step) { self.press() } else { None }
     }
 }
 
-/// Returns the words before the first step.
-#[must_use]
-pub fn beginning(language: Language) -> &'static str {
-    match language {
-        Language::English => english::BEGIN,
-        Language::Korean => korean::BEGIN,
-    }
-}
-
-/// Returns the words after the last step.
-#[must_use]
-pub fn end(language: Language) -> &'static str {
-    match language {
-        Language::English => english::END,
-        Language::Korean => korean::END,
-    }
-}
-
-/// Returns the step after all that are done, beginning with the current one.
-#[must_use]
-pub fn progress(current: usize, picture: &Picture, around: &Surroundings) -> usize {
-    let is_done = |step: &&Step| (step.is_done)(picture, around);
-    current.saturating_add(STEPS.iter().skip(current).take(1).filter(is_done).count())
-}
-
-fn last<'a>(around: &'a Surroundings, verb: &str) -> Option<&'a Command> {
-    around.commands.iter().rev().find(|command| command.line.starts_with(verb))
-}
-
-/// Returns the number of ready pods of a ReplicationController.
-fn ready_of(picture: &Picture, name: &str) -> usize {
-    let uid = picture.sets.values().find(|set| set.is_controller() && set.name == name).map(|set| &set.uid);
-    picture.pods.values().filter(|pod| Some(&pod.owner) == uid && pod.state == PodState::Ready).count()
-}
-
-/// Whether the chapter's Deployment has finished its rollout to an image.
-fn is_complete(picture: &Picture, image: &str) -> bool {
-    let is_it = |one: &crate::picture::Deployment| one.name == "kubia" && one.image == image && one.is_complete();
-    picture.deployments.values().any(is_it)
+/// Returns the last command that begins with these words.
+fn last<'a>(around: &'a Surroundings, words: &str) -> Option<&'a Command> {
+    around.commands.iter().rev().find(|command| command.line.starts_with(words))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn after(commands: &[(&str, &str, Option<i32>)]) -> Surroundings {
+        let command = |(line, output, code): &(&str, &str, _)| Command {
+            id: 0,
+            line: (*line).to_owned(),
+            output: (*output).to_owned(),
+            code: *code,
+        };
+        Surroundings { commands: commands.iter().map(command).collect(), ..Surroundings::default() }
+    }
+
     #[test]
-    fn every_step_has_words_in_each_language() {
-        for language in [Language::English, Language::Korean] {
-            assert!((0..STEPS.len()).all(|step| words(step, language).is_some()));
-            assert!(words(STEPS.len(), language).is_none());
-        }
+    fn a_step_is_pressed_once_and_notices_when_its_state_is_gone() {
+        let (picture, tested) = (Picture::default(), after(&[("test web.yaml", "MEND  web.yaml:3", Some(1))]));
+        let mut progress = Progress::towards(Course::Manifests, 0);
+        assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
+        assert_eq!(progress.look(&picture, &after(&[])), None);
+        assert_eq!((progress.press(), progress.press()), (Some(Deed::Test), None));
+        progress.look(&picture, &after(&[("test web.yaml", "", None)]));
+        assert_eq!((progress.step, progress.phase()), (0, Phase::Doing));
+        progress.look(&picture, &tested);
+        assert_eq!((progress.step, progress.phase()), (1, Phase::Reading));
+        progress.look(&picture, &after(&[]));
+        assert_eq!((progress.step, progress.phase(), progress.press()), (1, Phase::Astray, None));
+
+        let mut again = Progress::towards(Course::Manifests, 1);
+        assert_eq!((again.look(&picture, &after(&[])), again.phase()), (Some(Deed::Test), Phase::SettingUp));
+        assert_eq!((again.look(&picture, &tested), again.step, again.phase()), (None, 1, Phase::Reading));
     }
 }

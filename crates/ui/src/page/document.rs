@@ -1,107 +1,123 @@
-//! The frame of the page. Everything in it that changes is a region, which the live stream fills.
+//! The frame of the page. Everything in it that changes is a region, which the live stream or a recording fills.
 
 use maud::{DOCTYPE, Markup, html};
 
-use crate::lesson::Language;
-use crate::picture::PodState;
+use super::pods::legend;
+use super::{Audience, Seat};
+use crate::language::Language;
 
-/// Victims to choose from. Any member or node can be typed.
-const VICTIMS: [&str; 8] = [
-    "raft-leader",
-    "raft-follower",
-    "quorum",
-    "controller-leader",
-    "controller-standby",
-    "node-0",
-    "kubelets",
-    "apiserver-0",
-];
+/// How the page comes to the browser.
+#[derive(Debug, Clone, Copy)]
+pub enum Delivery<'a> {
+    /// From the server. The link that only watches is for a driver to hand on.
+    Served { gallery: &'a str },
+    /// As one file, with these styles and scripts in it, and this policy for them.
+    File { inside: &'a Markup, policy: &'a str },
+}
 
 /// The whole page, with empty regions.
 #[must_use]
-pub fn document(language: Language) -> Markup {
-    let lang = match language {
-        Language::English => "en",
-        Language::Korean => "ko",
-    };
+pub fn document(audience: Audience, delivery: Delivery<'_>) -> Markup {
+    let Audience { language, seat } = audience;
+    let is_file = matches!(delivery, Delivery::File { .. });
+    let lost = [
+        "The connection to squall is lost. If it has ended, start it again and open its new link.",
+        "squall과 연결이 끊어졌습니다. 종료되었다면 다시 실행한 뒤 새 링크를 여세요.",
+    ];
     html! {
         (DOCTYPE)
-        html lang=(lang) {
+        html lang=(language.of(["en", "ko"])) {
             head {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 meta name="color-scheme" content="light dark";
                 title { "Squall" }
                 link rel="icon" href="data:,";
-                link rel="stylesheet" href="page.css";
-                script src="idiomorph.js" defer {}
-                script src="page.js" defer {}
-            }
-            body {
-                header {
-                    h1 { "Squall" }
-                    div.live { div id="summary" {} }
-                    (film())
-                    nav aria-label="language" { a href="?lang=en" { "English" } " " a href="?lang=ko" lang="ko" { "한국어" } }
+                @if let Delivery::File { policy, .. } = delivery {
+                    meta http-equiv="Content-Security-Policy" content=(policy);
+                } @else {
+                    link rel="stylesheet" href="page.css";
+                    @for script in ["idiomorph.js", "stage.js", "page.js"] { script src=(script) defer {} }
                 }
-                p id="notice" role="status" aria-live="polite" {}
+            }
+            body.again[is_file].recorded[is_file] data-lost=(language.of(lost)) {
+                header { h1 { "Squall" } div id="summary" {} (menu(audience, delivery)) }
                 main {
-                    section.live aria-label="lesson" { div id="lesson" {} }
-                    section.past aria-label="the change" { div id="write" {} p id="why" role="status" {} }
-                    section aria-label="workloads" { h2 { "Workloads" } div id="workloads" {} (legend()) }
-                    section.live aria-label="requests" { h2 { "Requests" } div id="load" {} }
-                    section.live aria-label="control plane" { h2 { "Control plane" } div id="members" {} (faults()) div id="faults" {} }
-                    section.wide aria-label="nodes" { h2 { "Nodes" } div id="nodes" {} }
-                    section.live aria-label="commands" { h2 { "Commands" } (prompt()) div id="commands" {} }
-                    section aria-label="events" { h2 { "Events" } div id="events" {} }
+                    section id="stage" aria-label=(language.of(["cluster", "클러스터"])) {
+                        div id="plane" {} div id="nodes" {} div id="front" {} div id="wires" {} (legend(language))
+                    }
+                    section id="requests" aria-label=(language.of(["requests", "요청"])) { div id="load" {} }
+                    div.live id="answered" { div id="answer" {} }
+                    (side(language, seat))
+                }
+                (film(language, is_file))
+                div id="card" popover="auto" role="dialog" aria-labelledby="card-title" tabindex="-1" { div id="card-all" {} }
+                div id="tip" role="tooltip" hidden {}
+                p id="notice" role="status" {}
+                @if let Delivery::File { inside, .. } = delivery { (inside) }
+            }
+        }
+    }
+}
+
+fn menu(Audience { language, seat }: Audience, delivery: Delivery<'_>) -> Markup {
+    html! {
+        nav {
+            button id="talk" title=(language.of(["full screen with large type (f)", "전체 화면, 큰 글씨 (f)"])) {
+                (language.of(["Present", "발표 모드"]))
+            }
+            @if let Delivery::Served { gallery } = delivery {
+                @if seat == Seat::Driver {
+                    a id="gallery" href=(gallery) target="_blank" { (language.of(["Link to watch", "보기 전용 링크"])) }
+                    a href={ "recording?lang=" (language.of(["en", "ko"])) } download { (language.of(["Save recording", "녹화 저장"])) }
+                }
+                a href={ "?lang=" (language.of(["ko", "en"])) } lang=(language.of(["ko", "en"])) { (language.of(["한국어", "English"])) }
+            }
+        }
+    }
+}
+
+fn side(language: Language, seat: Seat) -> Markup {
+    html! {
+        aside {
+            div id="workloads" {}
+            div id="faults" {}
+            div.live id="teaching" aria-live="polite" { div id="lesson" {} }
+            div.past { div id="write" {} }
+            @if seat == Seat::Driver {
+                details.live id="console" open {
+                    summary { (language.of(["Commands", "명령"])) }
+                    form.field method="post" action="do" {
+                        input id="run" name="run" type="text" autocomplete="off" autocapitalize="off" spellcheck="false"
+                            placeholder="squall get pods" aria-label=(language.of(["command", "명령"]));
+                        button { (language.of(["Run", "실행"])) }
+                    }
+                    div id="commands" {}
                 }
             }
+            details { summary { (language.of(["Events", "이벤트"])) } div id="events" {} }
         }
     }
 }
 
-/// The buttons of the film: a slider by revision, and steps.
-fn film() -> Markup {
+/// The buttons of the film, and its slider with the marks.
+fn film(language: Language, is_file: bool) -> Markup {
+    let button = |id: &str, sign: &str, words| {
+        html! { button id=(id) title=(language.of(words)) aria-label=(language.of(words)) { (sign) } }
+    };
     html! {
-        div id="film" role="group" aria-label="film" {
-            button id="previous" title="the write before (←)" { "‹" }
-            button id="play" title="play (space)" { "play" }
-            button id="next" title="the next write (→)" { "›" }
-            input id="revision" type="range" min="0" max="0" value="0" aria-label="revision";
-            output id="shown" {}
-            button id="now" title="back to the present (Esc)" { "live" }
-        }
-    }
-}
-
-fn prompt() -> Markup {
-    html! {
-        form.prompt method="post" action="do" {
-            label for="run" { code { "$ squall" } }
-            input id="run" name="run" type="text" autocomplete="off" autocapitalize="off" spellcheck="false" placeholder="get pods";
-            button { "run" }
-        }
-    }
-}
-
-/// Every fault of the lab, for any victim.
-fn faults() -> Markup {
-    html! {
-        form.prompt method="post" action="do" {
-            select id="inject" name="inject" aria-label="fault" {
-                @for fault in crate::act::offered() { option value=(fault.word) title=(fault.effect) { (fault.word) } }
+        footer id="film" {
+            (button("earlier", "⇤", ["the mark before ([)", "이전 표시 ([)"]))
+            (button("previous", "‹", ["one step back (←)", "한 단계 뒤로 (←)"]))
+            (button("play", "", ["play or stop (space)", "재생/정지 (스페이스)"]))
+            (button("next", "›", ["one step on (→)", "한 단계 앞으로 (→)"]))
+            (button("later", "⇥", ["the next mark (])", "다음 표시 (])"]))
+            div id="track" {
+                input id="revision" type="range" min="0" max="0" value="0" aria-label=(language.of(["moment", "시점"]));
+                div id="marks" {}
             }
-            input id="of" name="of" type="text" value="raft-leader" list="victims" aria-label="victim" autocomplete="off";
-            datalist id="victims" { @for victim in VICTIMS { option value=(victim) {} } }
-            button id="break" { "inject" }
-        }
-    }
-}
-
-fn legend() -> Markup {
-    html! {
-        p.legend {
-            @for state in PodState::ALL { span { i class=(format!("pod v1 {}", state.word())) {} " " (state.word()) } }
+            output id="shown" {}
+            @if !is_file { button id="now" title="Esc" { (language.of(["Live", "실시간"])) } }
         }
     }
 }

@@ -1,46 +1,75 @@
-//! The nodes with their pods; of many nodes only the numbers.
+//! The nodes with their pods. The more there are, the smaller they are drawn.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 
 use maud::{Markup, html};
+use squall_cluster::{ProcessState, Role};
 
-use super::members::{fault, heal};
-use super::pods::{cell, counted};
+use super::Scene;
+use super::pods::{bar, cells, chip};
 use super::region::Region;
+use crate::language::{Text, say};
 use crate::picture::{Counts, Node, Picture, Pod};
-use crate::surroundings::Surroundings;
 
-/// More nodes than this are shown in groups.
-const MOST: usize = 200;
 /// The number of nodes in a group.
 const GROUP: usize = 100;
 
-/// Every node. Those of the present have buttons, by their processes.
-pub fn region(picture: &Picture, present: Option<&Surroundings>) -> Region {
+/// How pods are drawn.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Scale {
+    /// Each with its version, and with a line to its service.
+    Large,
+    /// Each as a small square that can be clicked.
+    Small,
+    /// As cells of their node.
+    Dense,
+    /// As a bar for each group of nodes.
+    Groups,
+}
+
+impl Scale {
+    /// Returns the scale that a cluster fits at.
+    pub fn of(picture: &Picture) -> Self {
+        match (picture.nodes.len(), picture.pods.len()) {
+            (..=6, ..=24) => Self::Large,
+            (..=24, ..=200) => Self::Small,
+            (..=200, _) => Self::Dense,
+            _ => Self::Groups,
+        }
+    }
+
+    const fn word(self) -> &'static str {
+        match self {
+            Self::Large => "large",
+            Self::Small => "small",
+            Self::Dense => "dense",
+            Self::Groups => "group",
+        }
+    }
+}
+
+/// Every node, and the pods that have none yet.
+pub fn region(scene: &Scene<'_>) -> Region {
+    let (picture, scale) = (scene.picture, Scale::of(scene.picture));
     let mut nodes: Vec<&Node> = picture.nodes.values().collect();
     nodes.sort_by_key(|node| number(&node.name));
-    let items = match nodes.len() > MOST {
-        true => groups(picture, &nodes),
-        false => {
-            let mut pods: BTreeMap<&str, Vec<&Pod>> = BTreeMap::new();
-            for pod in picture.pods.values() {
-                pods.entry(&pod.node).or_default().push(pod);
-            }
-            // Always there: where the items of a region are others than before, all are drawn anew.
-            let unbound = pods.get("").map_or(&[][..], Vec::as_slice);
-            let waiting = html! {
-                article.node id="node-none" hidden[unbound.is_empty()] {
-                    h3 { "no node yet" }
-                    div.pods { @for pod in unbound { (cell(pod)) } }
-                }
-            };
-            let node = |node: &&Node| {
-                let id = format!("node-box-{}", node.name);
-                (id.clone(), of_node(&id, node, pods.get(node.name.as_str()).map_or(&[], Vec::as_slice), present))
-            };
-            nodes.iter().map(node).chain([("node-none".to_owned(), waiting)]).collect()
+    if scale == Scale::Groups {
+        return Region { id: "nodes", items: groups(scene, &nodes) };
+    }
+    let mut pods: HashMap<&str, Vec<&Pod>> = HashMap::new();
+    for pod in picture.pods.values() {
+        pods.entry(&pod.node).or_default().push(pod);
+    }
+    let mut on = |node: &str| drawn(pods.remove(node).unwrap_or_default(), scale, scene);
+    let mut items: Vec<_> = nodes.iter().map(|node| of_node(node, &on(&node.name), scale, scene)).collect();
+    // Always there: where the items of a region are others than before, all are drawn anew.
+    let waiting = html! {
+        article.node.(scale.word()) id="unbound" hidden[picture.pods.values().all(|pod| !pod.node.is_empty())] {
+            h3 { (scene.text(["no node yet", "노드 미배정"])) }
+            (on(""))
         }
     };
+    items.push(("unbound".to_owned(), waiting));
     Region { id: "nodes", items }
 }
 
@@ -49,48 +78,58 @@ fn number(name: &str) -> (&str, Option<u64>) {
     name.rsplit_once('-').map_or((name, None), |(prefix, number)| (prefix, number.parse().ok()))
 }
 
-fn of_node(id: &str, node: &Node, pods: &[&Pod], present: Option<&Surroundings>) -> Markup {
-    let class = if node.is_ready { "node" } else { "node lost" };
-    html! {
-        article class=(class) id=(id) {
-            h3 {
-                (node.name)
-                @if !node.is_ready { " " span.bad title="its pods are replaced if it stays away" { "not ready" } }
-                @if node.is_cordoned { " " span.soft { "cordoned" } }
-            }
-            div.pods { @for pod in pods { (cell(pod)) } }
-            @if let Some(around) = present {
-                div.verbs {
-                    @if is_ended(node, around) { (heal("start", &node.name)) } @else { (fault("kill", &node.name)) }
-                }
-            }
+fn drawn(mut pods: Vec<&Pod>, scale: Scale, scene: &Scene<'_>) -> Markup {
+    if scale >= Scale::Dense {
+        return cells(&Counts::of(pods.into_iter()));
+    }
+    // A new pod does not push the others aside.
+    pods.sort_by_key(|pod| pod.created);
+    let app = |pod: &Pod| scene.apps.iter().find(|app| app.pods.iter().any(|own| std::ptr::eq(*own, pod)));
+    html! { div.pods { @for pod in pods { (chip(pod, app(pod).map_or(&pod.name, |app| app.name), scene)) } } }
+}
+
+/// Returns the class of a node, and what is the matter with it.
+pub fn state(node: &Node, scene: &Scene<'_>) -> (&'static str, Option<Text>) {
+    let [runtime, kubelet] = [Role::Runtime, Role::Kubelet].map(|role| scene.around.state_on(&node.name, role));
+    match (runtime, kubelet) {
+        (ProcessState::Stopped, _) if node.is_ready => {
+            ("dead", Some(["✕ killed, not noticed yet", "✕ 종료됨, 아직 미감지"]))
         }
+        (ProcessState::Stopped, _) => ("dead", Some(["✕ killed", "✕ 종료됨"])),
+        (ProcessState::Paused, _) | (_, ProcessState::Paused) => ("frozen", Some(["‖ frozen", "‖ 일시 정지"])),
+        (_, ProcessState::Stopped) => ("lost", Some(["✕ no kubelet", "✕ kubelet 종료됨"])),
+        _ if !node.is_ready => ("lost", Some(["not ready", "NotReady"])),
+        _ if node.is_cordoned => ("cordoned", Some(["cordoned", "스케줄링 차단"])),
+        _ => ("up", None),
     }
 }
 
-/// Whether a process of the node has ended.
-fn is_ended(node: &Node, around: &Surroundings) -> bool {
-    let index = node.name.rsplit('-').next().unwrap_or_default();
-    ["kubelet", "runtime"].iter().any(|role| around.fault(&format!("{role}-{index}")).is_some())
+fn of_node(node: &Node, pods: &Markup, scale: Scale, scene: &Scene<'_>) -> (String, Markup) {
+    let (id, (class, matter)) = (format!("nodes/{}", node.name), state(node, scene));
+    let markup = html! {
+        article.node.(scale.word()).(class) id=(id) data-thing=(id) {
+            h3 { button { (node.name) } @if let Some(matter) = matter { " " span { (scene.text(matter)) } } }
+            (pods)
+        }
+    };
+    (id, markup)
 }
 
-fn groups(picture: &Picture, nodes: &[&Node]) -> Vec<(String, Markup)> {
-    let group: BTreeMap<&str, usize> = nodes
-        .chunks(GROUP)
-        .enumerate()
-        .flat_map(|(index, nodes)| nodes.iter().map(move |node| (node.name.as_str(), index)))
-        .collect();
-    let counts = Counts::by(picture.pods.values(), |pod| group.get(pod.node.as_str()).copied());
+fn groups(scene: &Scene<'_>, nodes: &[&Node]) -> Vec<(String, Markup)> {
+    let group: BTreeMap<&str, usize> =
+        nodes.iter().enumerate().map(|(at, node)| (node.name.as_str(), at / GROUP)).collect();
+    let counts = Counts::by(scene.picture.pods.values(), |pod| group.get(pod.node.as_str()).copied());
     let none = Counts::default();
     let of_group = |(index, nodes): (usize, &[&Node])| {
-        let id = format!("node-group-{index}");
-        let ready = nodes.iter().filter(|node| node.is_ready).count();
+        let (id, counts) = (format!("group/{index}"), counts.get(&index).unwrap_or(&none));
+        let (ready, all) = (nodes.iter().filter(|node| node.is_ready).count(), nodes.len());
+        let pods: usize = counts.0.values().sum();
         let name = |node: Option<&&Node>| node.map(|node| node.name.clone()).unwrap_or_default();
         let markup = html! {
-            article.node.group id=(id) {
+            article.node.group.lost[ready < all] id=(id) {
                 h3 { (name(nodes.first())) " … " (name(nodes.last())) }
-                p class=(if ready < nodes.len() { "says bad" } else { "says" }) { (ready) " of " (nodes.len()) " ready" }
-                (counted(counts.get(&index).unwrap_or(&none)))
+                p { (say!(scene.language, "{ready} of {all} ready, {pods} pods", "{all}대 중 {ready}대 정상, 파드 {pods}개")) }
+                (bar(counts, 0))
             }
         };
         (id, markup)

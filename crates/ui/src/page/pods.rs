@@ -1,58 +1,103 @@
-//! Pods as cells: the colour is the version, the shape is the state.
+//! Pods: the colour is the version, and how full one is drawn is its state.
+
+use std::fmt::Write;
 
 use maud::{Markup, html};
 
+use super::Scene;
+use crate::language::{Language, Text};
 use crate::picture::{self, Counts, Pod, PodState};
 
-/// More pods than this are drawn as a bar.
-const CELLS: usize = 60;
-/// The length of a bar.
-const WIDTH: f64 = 600.0;
+/// The number of cells in a row, and the distance between two.
+const ROW: usize = 10;
+const CELL: usize = 8;
 
 /// Returns the class that colours a version.
 pub fn colour(version: &str) -> String {
-    format!("v{}", picture::colour(version))
+    if version.is_empty() { "unknown".to_owned() } else { format!("v{}", picture::colour(version)) }
 }
 
-/// A pod as a cell.
-pub fn cell(pod: &Pod) -> Markup {
-    let says = format!("{}/{}: {}, {}", pod.namespace, pod.name, pod.version, pod.says);
-    html! { i class=(format!("pod {} {}", colour(&pod.version), pod.state.word())) title=(says) {} }
-}
-
-/// Pods of which only the numbers matter.
-pub fn counted(counts: &Counts) -> Markup {
-    let total: usize = counts.0.values().sum();
-    let words: Vec<String> = PodState::ALL
-        .into_iter()
-        .map(|state| (state, counts.of_state(state)))
-        .filter(|(_, count)| *count > 0)
-        .map(|(state, count)| format!("{count} {}", state.word()))
-        .collect();
-    html! {
-        @if total > CELLS {
-            (bar(counts, total))
-        } @else {
-            span.pods {
-                @for ((version, state), count) in &counts.0 {
-                    @for _ in 0..*count { i class=(format!("pod {} {}", colour(version), state.word())) {} }
-                }
-            }
-        }
-        span.says { (if words.is_empty() { "no pods".to_owned() } else { words.join(", ") }) }
+/// Returns the word for a state.
+pub const fn word(state: PodState) -> Text {
+    match state {
+        PodState::Ready => ["ready", "준비됨"],
+        PodState::Unready => ["not ready", "준비 안 됨"],
+        PodState::Leaving => ["ending", "종료 중"],
+        PodState::Failing => ["failing", "오류"],
+        PodState::Ended => ["ended", "종료됨"],
     }
 }
 
-fn bar(counts: &Counts, total: usize) -> Markup {
-    #[expect(clippy::cast_precision_loss, reason = "a bar is not that exact")]
-    let width = |count: usize| count as f64 * WIDTH / total as f64;
-    let mut at = 0.0;
+/// Returns the id of a pod's element, which is its key in the store.
+pub fn id(pod: &Pod) -> String {
+    format!("pods/{}/{}", pod.namespace, pod.name)
+}
+
+/// Whether the last answer of a pod was an error.
+pub fn errs(pod: &Pod, scene: &Scene<'_>) -> bool {
+    let asked = scene.asked.as_ref().filter(|(service, _)| service.namespace == pod.namespace);
+    asked.is_some_and(|(_, recent)| recent.pods.get(pod.name.as_str()) == Some(&false))
+}
+
+/// A pod that can be clicked. Below it stands its app, or its state if that is news.
+pub fn chip(pod: &Pod, app: &str, scene: &Scene<'_>) -> Markup {
+    let errs = pod.state == PodState::Ready && errs(pod, scene);
+    let caption = match pod.state {
+        PodState::Ready if scene.around.is_down(&pod.node) => scene.text(["lost", "응답 없음"]),
+        PodState::Ready if errs => scene.text(["errors", "오류 응답"]),
+        PodState::Ready => app,
+        state => scene.text(word(state)),
+    };
+    let says = format!("{}: {}, {}", pod.name, pod.version, pod.says);
     html! {
-        svg.bar viewBox=(format!("0 0 {WIDTH} 16")) preserveAspectRatio="none" aria-hidden="true" {
-            @for ((version, state), count) in &counts.0 {
-                rect class=(format!("{} {}", colour(version), state.word())) x=(format!("{at:.1}")) y="0" height="16"
-                    width=(format!("{:.1}", width(*count))) {}
-                ({ at += width(*count); "" })
+        button.pod.(colour(&pod.version)).(pod.state.word()).errs[errs] id=(id(pod)) data-thing=(id(pod)) data-tip=(says) aria-label=(says) {
+            i { b { (pod.version) } }
+            span { (caption) }
+        }
+    }
+}
+
+/// Pods of which there are too many for an element each: one path has all of a version and a state.
+pub fn cells(counts: &Counts) -> Markup {
+    let rows = counts.0.values().sum::<usize>().div_ceil(ROW).max(1);
+    let mut places = 0..;
+    let mut path = |count: usize| {
+        places.by_ref().take(count).fold(String::new(), |mut path, place| {
+            // Writing to a string does not fail.
+            write!(path, "M{} {}h5v5h-5z", place % ROW * CELL + 1, place / ROW * CELL + 1).ok();
+            path
+        })
+    };
+    html! {
+        svg.cells viewBox={ "0 0 " (ROW * CELL) " " (rows * CELL) } aria-hidden="true" {
+            @for ((version, state), count) in &counts.0 { path.(colour(version)).(state.word()) d=(path(*count)) {} }
+        }
+    }
+}
+
+/// Pods as parts of a bar that has room for at least so many.
+pub fn bar(counts: &Counts, room: usize) -> Markup {
+    let mut end = 0;
+    let mut start = |count: usize| {
+        end += count;
+        end - count
+    };
+    let room = counts.0.values().sum::<usize>().max(room).max(1);
+    html! {
+        svg.bar viewBox={ "0 0 " (room) " 1" } preserveAspectRatio="none" aria-hidden="true" {
+            @for ((version, state), count) in counts.0.iter().rev() {
+                rect.(colour(version)).(state.word()) x=(start(*count)) width=(count) height="1" {}
+            }
+        }
+    }
+}
+
+/// What the shapes of pods mean.
+pub fn legend(language: Language) -> Markup {
+    html! {
+        p.legend {
+            @for state in PodState::ALL.into_iter().take(4) {
+                span.pod.unknown.(state.word()) { i {} (language.of(word(state))) }
             }
         }
     }

@@ -2,68 +2,73 @@
 
 use std::sync::Arc;
 
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use maud::{Markup, html};
 use squall_api::Kind;
 use squall_process::journal::Change;
 
 use super::region::Region;
-use crate::picture::Picture;
+use super::{Scene, Seat, clock};
+use crate::language::say;
 use crate::summary::{Summary, writer};
 
 /// More fields are only counted.
 const MOST: usize = 12;
 
 /// The change that made the picture's revision.
-pub fn region(picture: &Picture, change: Option<&Change>, unseen: Option<&[Arc<Change>]>) -> Region {
+pub fn region(scene: &Scene<'_>, change: Option<&Change>, unseen: Option<&[Arc<Change>]>) -> Region {
+    let revision = scene.picture.revision;
     let content = html! {
-        h3 { "Revision " (picture.revision) }
+        h2 { (say!(scene.language, "Revision {revision}", "리비전 {revision}")) }
         @match change {
-            Some(change) => (of_change(change)),
-            None => p.soft { "The journal begins here." },
+            Some(change) => (of_change(change, scene)),
+            None => p.soft { (scene.text(["The journal begins here.", "저널이 여기서 시작됩니다."])) },
         }
-        @if let Some(unseen) = unseen { (had_been_shown(unseen)) }
+        @if let Some(unseen) = unseen { (had_been_shown(unseen, scene)) }
     };
     Region::of_one("write", &content)
 }
 
 /// How much of the cluster the author knew.
-fn had_been_shown(unseen: &[Arc<Change>]) -> Markup {
+fn had_been_shown(unseen: &[Arc<Change>], scene: &Scene<'_>) -> Markup {
+    let count = unseen.len();
     html! {
         @if unseen.is_empty() {
-            p.soft { "Its author had been shown every earlier change of pods, workloads and nodes." }
+            p.soft { (scene.text(["Its author had been shown every earlier change of pods, workloads and nodes.",
+                "작성자는 파드, 워크로드, 노드의 이전 변경을 모두 본 상태였습니다."])) }
         } @else {
-            p.unseen { "Its author decided without " (unseen.len()) " earlier changes, which it had not been shown yet:" }
-            ul.fields {
-                @for change in unseen.iter().rev().take(MOST) {
-                    li { (change.revision) " " (change.key) " by " (writer(&change.author)) }
-                }
-                @if unseen.len() > MOST { li.soft { "and " (unseen.len().saturating_sub(MOST)) " more" } }
-            }
+            p { (say!(scene.language, "Its author decided without {count} earlier changes, which it had not been shown yet:",
+                "작성자는 아직 전달받지 못한 이전 변경 {count}개를 모른 채 결정했습니다:")) }
+            (listed(unseen.iter().rev().map(|change| format!("{} {}, {}", change.revision, change.key, writer(&change.author))), scene))
         }
     }
 }
 
-fn of_change(change: &Change) -> Markup {
-    let time = Timestamp::from_millisecond(change.author.time_ms).unwrap_or_default();
+fn of_change(change: &Change, scene: &Scene<'_>) -> Markup {
     let (collection, rest) = change.key.split_once('/').unwrap_or((&change.key, ""));
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
     let kind = Kind::find(group, plural).map(Kind::stored);
-    let summary = Summary::of(kind, change);
-    let fields: Vec<String> = summary.iter().flat_map(Summary::notable).collect();
+    let summary = (scene.seat == Seat::Driver).then(|| Summary::of(kind, change));
+    let fields: Vec<String> = summary.iter().flatten().flat_map(Summary::notable).collect();
+    let did = match (&change.previous, &change.value) {
+        (None, _) => ["created", "생성:"],
+        (_, None) => ["deleted", "삭제:"],
+        _ => ["changed", "변경:"],
+    };
     html! {
         p {
-            time { (time.to_zoned_datetime(TimeZone::system()).strftime("%H:%M:%S%.3f")) }
-            " " strong { (writer(&change.author)) }
-            " " (summary.as_ref().map_or("changed", |summary| summary.did)) " " strong { (collection) " " (rest) }
+            time { (clock(change.author.time_ms)) (format!(".{:03}", change.author.time_ms.rem_euclid(1_000))) }
+            " " b { (writer(&change.author)) } " " (scene.text(did)) " " b { (collection) " " (rest) }
         }
-        ul.fields {
-            @for field in fields.iter().take(MOST) { li { (field) } }
-            @if fields.len() > MOST { li.soft { "and " (fields.len().saturating_sub(MOST)) " more fields" } }
-        }
-        @if change.value.is_some() && kind.is_some_and(squall_why::explains) {
-            button.why data-why=(change.key) { "why was it so?" }
+        (listed(fields.into_iter(), scene))
+    }
+}
+
+fn listed(mut lines: impl ExactSizeIterator<Item = String>, scene: &Scene<'_>) -> Markup {
+    let more = lines.len().saturating_sub(MOST);
+    html! {
+        ul {
+            @for line in lines.by_ref().take(MOST) { li { (line) } }
+            @if more > 0 { li.soft { (say!(scene.language, "and {more} more", "외 {more}개")) } }
         }
     }
 }

@@ -1,8 +1,8 @@
 //! The objects that are shown, at one revision. A change moves the picture on; undone, it moves it back.
 //!
-//! `pod`, `workload` and `node` take from an object what is shown of it. `counts` counts the pods.
+//! `pod`, `workload` and `node` take from an object what is shown of it. `app` joins a workload with its pods.
 
-mod counts;
+mod app;
 mod node;
 mod pod;
 mod workload;
@@ -15,9 +15,9 @@ use squall_api::apps::v1 as apps;
 use squall_api::batch::v1 as batch;
 use squall_api::core::v1 as core;
 
-pub use counts::Counts;
+pub(crate) use app::App;
 pub use node::{Event, Node, Service};
-pub use pod::{Pod, PodState, colour, repository, tag};
+pub use pod::{Counts, Pod, PodState, colour, repository, tag};
 pub use workload::{Deployment, Set, Stage};
 
 /// The objects of one kind as they are shown, by their keys in the store.
@@ -84,6 +84,12 @@ impl Picture {
     #[must_use]
     pub fn shows(key: &str) -> bool {
         key.split_once('/').is_some_and(|(collection, _)| Self::COLLECTIONS.contains(&collection))
+    }
+
+    /// Returns the service `namespace/name`.
+    #[must_use]
+    pub fn service(&self, name: &str) -> Option<&Service> {
+        self.services.get(format!("services/{name}").as_str())
     }
 
     /// Returns the ReplicaSets of a Deployment, or the Jobs of a CronJob, by its uid; oldest first.

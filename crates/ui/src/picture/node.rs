@@ -1,8 +1,14 @@
 //! Nodes, services and events as they are shown.
 
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+
 use jiff::Timestamp;
 use squall_api::core::v1 as core;
 use squall_api::kinds::last_seen;
+use squall_checkers::service::{Frontend, frontend};
+
+use super::Pod;
 
 /// A node as it is shown.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -35,13 +41,29 @@ pub struct Service {
     pub namespace: String,
     /// Its name.
     pub name: String,
+    /// The labels of its pods.
+    pub selector: BTreeMap<String, String>,
+    /// Where clients reach it, or why they cannot.
+    pub address: Result<SocketAddr, String>,
 }
 
 impl Service {
     /// Takes what is shown of a service.
     #[must_use]
     pub fn of(service: &core::Service) -> Self {
-        Self { namespace: service.metadata.namespace.clone(), name: service.metadata.name.clone() }
+        let (namespace, name) = (service.metadata.namespace.clone(), service.metadata.name.clone());
+        let address = frontend(service, None).and_then(|found| match found {
+            Frontend::Cluster(address) => Ok(address),
+            Frontend::Endpoints(_) => Err(format!("the service {name} has no address of its own")),
+        });
+        Self { namespace, name, selector: service.spec.selector.clone(), address }
+    }
+
+    /// Whether a pod is one of its own.
+    #[must_use]
+    pub fn selects(&self, pod: &Pod) -> bool {
+        let has = |(label, value)| pod.labels.get(label) == Some(value);
+        pod.namespace == self.namespace && !self.selector.is_empty() && self.selector.iter().all(has)
     }
 }
 

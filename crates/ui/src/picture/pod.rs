@@ -1,5 +1,8 @@
-//! A pod as it is shown.
+//! A pod as it is shown, and many as their numbers.
 
+use std::collections::BTreeMap;
+
+use jiff::Timestamp;
 use squall_api::core::v1 as core;
 use squall_api::kinds::pod_summary::summarize;
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
@@ -57,6 +60,10 @@ pub struct Pod {
     pub state: PodState,
     /// Its status in kubectl's word: `ImagePullBackOff`.
     pub says: String,
+    /// Its labels, by which services find it.
+    pub labels: BTreeMap<String, String>,
+    /// When it was created.
+    pub created: Timestamp,
 }
 
 impl Pod {
@@ -80,6 +87,8 @@ impl Pod {
             owner: controller_of(&pod.metadata).map(|owner| owner.uid.clone()).unwrap_or_default(),
             state,
             says,
+            labels: pod.metadata.labels.clone(),
+            created: pod.metadata.creation_timestamp.timestamp(),
         }
     }
 }
@@ -108,6 +117,35 @@ pub fn colour(version: &str) -> usize {
     let digits: String = version.chars().filter(char::is_ascii_digit).take(6).collect();
     let number = digits.parse::<usize>().unwrap_or_else(|_| version.bytes().map(usize::from).sum());
     number.checked_rem(COLOURS).unwrap_or(0)
+}
+
+/// How many pods there are of each version and in each state.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Counts(pub BTreeMap<(String, PodState), usize>);
+
+impl Counts {
+    /// Counts pods by what they belong to: `of` gives that, or `None` for pods that are not counted.
+    pub fn by<'a, K: Ord>(pods: impl Iterator<Item = &'a Pod>, of: impl Fn(&'a Pod) -> Option<K>) -> BTreeMap<K, Self> {
+        let mut all: BTreeMap<K, Self> = BTreeMap::new();
+        for pod in pods {
+            if let Some(key) = of(pod) {
+                let count = all.entry(key).or_default().0.entry((pod.version.clone(), pod.state)).or_default();
+                *count = count.saturating_add(1);
+            }
+        }
+        all
+    }
+
+    /// Counts pods.
+    pub fn of<'a>(pods: impl Iterator<Item = &'a Pod>) -> Self {
+        Self::by(pods, |_| Some(())).remove(&()).unwrap_or_default()
+    }
+
+    /// Returns the number of pods in a state.
+    #[must_use]
+    pub fn of_state(&self, state: PodState) -> usize {
+        self.0.iter().filter(|((_, other), _)| *other == state).map(|(_, count)| count).sum()
+    }
 }
 
 #[cfg(test)]

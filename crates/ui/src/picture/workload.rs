@@ -11,6 +11,8 @@ use super::pod::tag;
 
 /// The annotation with the number of a revision.
 const REVISION: &str = "deployment.kubernetes.io/revision";
+/// The annotation with the number of pods that a client's update is to reach. It stays until the update is done.
+const TO_REACH: &str = "kubectl.kubernetes.io/desired-replicas";
 
 /// How far a workload is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -67,6 +69,12 @@ pub struct Deployment {
     pub is_paused: bool,
     /// Whether its controller has seen its newest specification.
     pub is_observed: bool,
+    /// Whether its rollout has made no progress within its deadline.
+    pub is_overdue: bool,
+    /// The number of its newest revision.
+    pub revision: u64,
+    /// How long a new pod must be ready before it counts.
+    pub min_ready_seconds: i32,
 }
 
 impl Deployment {
@@ -86,6 +94,9 @@ impl Deployment {
             total: deployment.status.replicas,
             is_paused: deployment.spec.paused,
             is_observed: deployment.status.observed_generation >= deployment.metadata.generation,
+            is_overdue: deployment.status.conditions.iter().any(|one| one.reason == "ProgressDeadlineExceeded"),
+            revision: annotated(&deployment.metadata, REVISION).unwrap_or(0),
+            min_ready_seconds: deployment.spec.min_ready_seconds,
         }
     }
 
@@ -126,6 +137,10 @@ pub struct Set {
     pub desired: Option<i32>,
     /// How far it is; `None` for those that a Deployment may lead.
     pub stage: Option<Stage>,
+    /// How many pods have its newest template; of a Job, how many have succeeded.
+    pub done: i32,
+    /// How many pods it is to have at the end of an update that a client drives.
+    pub to_reach: Option<i32>,
 }
 
 impl Set {
@@ -156,7 +171,12 @@ impl Set {
             && is_updated
             && [status.replicas, status.available_replicas] == [desired; 2];
         let stage = Some(Stage::of(is_complete));
-        Self { desired: Some(desired), stage, ..Self::of("StatefulSet", &set.metadata, &set.spec.template) }
+        Self {
+            desired: Some(desired),
+            stage,
+            done: status.updated_replicas,
+            ..Self::of("StatefulSet", &set.metadata, &set.spec.template)
+        }
     }
 
     /// Takes what is shown of a DaemonSet.
@@ -168,7 +188,12 @@ impl Set {
         let is_complete =
             status.observed_generation >= set.metadata.generation && is_updated && status.number_available == desired;
         let stage = Some(Stage::of(is_complete));
-        Self { desired: Some(desired), stage, ..Self::of("DaemonSet", &set.metadata, &set.spec.template) }
+        Self {
+            desired: Some(desired),
+            stage,
+            done: status.updated_number_scheduled,
+            ..Self::of("DaemonSet", &set.metadata, &set.spec.template)
+        }
     }
 
     /// Takes what is shown of a Job.
@@ -182,7 +207,12 @@ impl Set {
             () => Stage::InProgress,
         };
         let desired = job.spec.completions.or(job.spec.parallelism).unwrap_or(1);
-        Self { desired: Some(desired), stage: Some(stage), ..Self::of("Job", &job.metadata, &job.spec.template) }
+        Self {
+            desired: Some(desired),
+            stage: Some(stage),
+            done: job.status.succeeded,
+            ..Self::of("Job", &job.metadata, &job.spec.template)
+        }
     }
 
     /// Takes what is shown of a CronJob.
@@ -216,11 +246,17 @@ impl Set {
             owner: controller_of(meta).map(|owner| owner.uid.clone()).unwrap_or_default(),
             container: first.map(|first| first.name.clone()).unwrap_or_default(),
             image: first.map(|first| first.image.clone()).unwrap_or_default(),
-            revision: meta.annotations.get(REVISION).and_then(|revision| revision.parse().ok()).unwrap_or(0),
+            revision: annotated(meta, REVISION).unwrap_or(0),
             desired: None,
             stage: None,
+            done: 0,
+            to_reach: annotated(meta, TO_REACH),
         }
     }
+}
+
+fn annotated<T: std::str::FromStr>(meta: &ObjectMeta, name: &str) -> Option<T> {
+    meta.annotations.get(name)?.parse().ok()
 }
 
 #[cfg(test)]

@@ -37,10 +37,11 @@ pub async fn watch(cluster: &Cluster) -> anyhow::Result<()> {
     let client = cluster.client()?;
     let film = Film::of_size(0);
     let (seen, around) = watch::channel(Surroundings::default());
+    let nobody = tokio::sync::Notify::new();
     let _screen = Screen::begin()?;
     tokio::select! {
         shown = show(&film, around) => shown,
-        () = keep_looking(cluster.folder(), &client, &seen) => Ok(()),
+        () = keep_looking(cluster.folder(), &client, &seen, &nobody) => Ok(()),
         error = film.follow(client.journal(u64::MAX, true)) => Err(error.into()),
     }
 }

@@ -169,6 +169,8 @@ mod tests {
             revision: 0,
             desired: Some(2),
             stage: Some(Stage::InProgress),
+            done: 2,
+            to_reach: None,
         };
         picture.sets.insert("a".into(), set);
         for (name, state) in [("x", PodState::Ready), ("y", PodState::Unready)] {
@@ -180,6 +182,8 @@ mod tests {
                 owner: "u".to_owned(),
                 state,
                 says: String::new(),
+                labels: BTreeMap::new(),
+                created: jiff::Timestamp::UNIX_EPOCH,
             };
             picture.pods.insert(name.into(), pod);
         }

@@ -1,0 +1,50 @@
+//! The languages of the page. Each text stands in both where it is used, so that none can be forgotten.
+
+use serde::Deserialize;
+
+/// A language of the page.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
+pub enum Language {
+    /// English.
+    #[default]
+    #[serde(rename = "en")]
+    English,
+    /// Korean.
+    #[serde(rename = "ko")]
+    Korean,
+}
+
+/// A text in English and in Korean.
+pub type Text = [&'static str; 2];
+
+impl Language {
+    /// Returns its own of two texts.
+    #[must_use]
+    pub const fn of(self, [english, korean]: Text) -> &'static str {
+        match self {
+            Self::English => english,
+            Self::Korean => korean,
+        }
+    }
+
+    /// Translates the lab's description of a usual fault.
+    #[must_use]
+    pub fn fault(self, text: &str) -> String {
+        let known =
+            [["not running", "실행 중이 아님"], ["frozen", "일시 정지"], [": cut", ": 끊김"], [" ms late", "ms 지연"]];
+        let translated = known.into_iter().find_map(|end| Some([text.strip_suffix(end[0])?, self.of(end)].concat()));
+        translated.unwrap_or_else(|| text.to_owned())
+    }
+}
+
+/// Formats the English or the Korean text.
+macro_rules! say {
+    ($language:expr, $english:literal, $korean:literal $(,)?) => {
+        match $language {
+            $crate::language::Language::English => format!($english),
+            $crate::language::Language::Korean => format!($korean),
+        }
+    };
+}
+
+pub(crate) use say;

@@ -1,0 +1,172 @@
+//! What is worth a mark on a time axis: rollouts, faults, takeovers, failures.
+
+use std::collections::VecDeque;
+
+use squall_cluster::MemberName;
+use squall_process::journal::Change;
+
+use crate::language::{Language, say};
+use crate::picture::{Picture, tag};
+
+/// How many marks are kept.
+const MOST: usize = 200;
+
+/// Something that happened.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Mark {
+    /// The revision of the store at that time.
+    pub revision: u64,
+    /// When, in milliseconds since 1970.
+    pub time: i64,
+    pub what: What,
+}
+
+/// What happened.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum What {
+    /// A workload began to roll out a version.
+    Rollout { name: String, version: String },
+    /// A member, a node or a command has ended.
+    Killed(String),
+    /// A member or a node was frozen.
+    Frozen(String),
+    /// A member or a node runs again.
+    Runs(String),
+    /// Another fault began, with its description.
+    Broken(String),
+    /// It ended.
+    Healed(String),
+    /// The cluster has noticed that a node is away.
+    NodeLost(String),
+    /// A member has taken over.
+    Leads(MemberName),
+    /// Requests began to fail.
+    Failures,
+}
+
+impl What {
+    /// Returns its sort in a word, and a sign for it.
+    pub const fn sort(&self) -> (&'static str, &'static str) {
+        match self {
+            Self::Rollout { .. } => ("rollout", "▲"),
+            Self::Killed(_) | Self::Frozen(_) | Self::Broken(_) | Self::NodeLost(_) => ("fault", "✕"),
+            Self::Runs(_) | Self::Healed(_) => ("healed", "✓"),
+            Self::Leads(_) => ("takeover", "★"),
+            Self::Failures => ("failures", "!"),
+        }
+    }
+
+    /// Puts it into a few words.
+    pub fn words(&self, language: Language) -> String {
+        match self {
+            Self::Rollout { name, version } => say!(language, "{name} rolls out {version}", "{name} {version} 롤아웃"),
+            Self::Killed(name) => say!(language, "{name} killed", "{name} 강제 종료"),
+            Self::Frozen(name) => say!(language, "{name} frozen", "{name} 일시 정지"),
+            Self::Runs(name) => say!(language, "{name} runs again", "{name} 복구"),
+            Self::Broken(fault) => language.fault(fault),
+            Self::Healed(fault) => format!("{}: {}", language.of(["healed", "복구"]), language.fault(fault)),
+            Self::NodeLost(name) => say!(language, "{name} counts as not ready", "{name} NotReady 판정"),
+            Self::Leads(name) => say!(language, "{name} takes over", "{name} 리더 승계"),
+            Self::Failures => say!(language, "requests begin to fail", "요청 실패 시작"),
+        }
+    }
+}
+
+/// The latest marks.
+#[derive(Debug, Default)]
+pub struct Marks {
+    all: VecDeque<Mark>,
+    /// The controller-manager that wrote last.
+    writer: Option<MemberName>,
+}
+
+impl Marks {
+    /// Returns all, oldest first.
+    pub fn all(&self) -> Vec<Mark> {
+        self.all.iter().cloned().collect()
+    }
+
+    /// Adds a mark. A takeover is seen both in the journal and at the members, and is marked once.
+    pub fn add(&mut self, mark: Mark) {
+        if let Some(known) = self.known(&mark.what) {
+            self.all.remove(known);
+        }
+        self.all.push_back(mark);
+        if self.all.len() > MOST {
+            self.all.pop_front();
+        }
+    }
+
+    fn known(&self, what: &What) -> Option<usize> {
+        let What::Leads(new) = what else { return None };
+        let last = self.all.iter().rposition(|mark| matches!(mark.what, What::Leads(old) if old.role == new.role))?;
+        (self.all.get(last)?.what == *what).then_some(last)
+    }
+
+    /// Applies a change to a picture, and marks what it begins.
+    pub fn play(&mut self, change: &Change, picture: &mut Picture) {
+        let key = &change.key;
+        let revision = picture.deployments.get(key).map_or(0, |one| one.revision);
+        let image = picture.sets.get(key).map(|set| set.image.clone());
+        let was_ready = picture.nodes.get(key).is_some_and(|node| node.is_ready);
+        picture.put(key, change.value.as_ref().map(|value| &*value.bytes));
+
+        let rollout = |name: &str, image: &str| What::Rollout { name: name.to_owned(), version: tag(image).to_owned() };
+        let deployment = picture.deployments.get(key).filter(|one| revision > 0 && one.revision > revision);
+        let set = picture.sets.get(key).filter(|set| match &image {
+            Some(image) => *image != set.image && matches!(set.kind, "StatefulSet" | "DaemonSet"),
+            None => set.to_reach.is_some(),
+        });
+        let node = picture.nodes.get(key).filter(|node| was_ready && !node.is_ready);
+        let found = [
+            self.takeover(change),
+            deployment.map(|one| rollout(&one.name, &one.image)),
+            set.map(|set| rollout(&set.name, &set.image)),
+            node.map(|node| What::NodeLost(node.name.clone())),
+        ];
+        for what in found.into_iter().flatten() {
+            self.add(Mark { revision: change.revision, time: change.author.time_ms, what });
+        }
+    }
+
+    fn takeover(&mut self, change: &Change) -> Option<What> {
+        let writer: MemberName = change.author.elected.as_ref()?.holder.parse().ok()?;
+        let before = self.writer.replace(writer)?;
+        Some(What::Leads(writer)).filter(|what| before != writer && self.known(what).is_none())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use prost::Message;
+    use serde_json::json;
+    use squall_api::apps::v1::Deployment;
+    use squall_api::author::Election;
+    use squall_process::journal::{Author, Value};
+
+    use super::*;
+
+    #[test]
+    fn the_journal_tells_rollouts_and_takeovers() {
+        let (mut marks, mut picture) = (Marks::default(), Picture::default());
+        let writes = [(1, "v1", 0), (1, "v2", 0), (2, "v2", 0), (2, "v2", 1), (2, "v2", 1), (3, "v1", 1)];
+        for (revision, (number, version, manager)) in (1..).zip(writes) {
+            let annotations = json!({"deployment.kubernetes.io/revision": number.to_string()});
+            let spec = json!({"template": {"spec": {"containers": [{"image": format!("a:{version}")}]}}});
+            let one = json!({"metadata": {"name": "web", "annotations": annotations}, "spec": spec});
+            let bytes = serde_json::from_value::<Deployment>(one).unwrap().encode_to_vec().into();
+            let elected = Some(Election { holder: format!("controller-manager-{manager}"), ..Election::default() });
+            let value = Some(Value { bytes, create_revision: 1, mod_revision: revision });
+            let (key, author) = ("deployments.apps/default/web".into(), Author { elected, ..Author::default() });
+            marks.play(&Change { revision, key, previous: None, value, author }, &mut picture);
+        }
+        // The members show the same takeover a little later.
+        marks.add(Mark { revision: 7, time: 0, what: What::Leads("controller-manager-1".parse().unwrap()) });
+        let told =
+            marks.all().into_iter().map(|mark| format!("{} {}", mark.revision, mark.what.words(Language::English)));
+        assert_eq!(
+            told.collect::<Vec<_>>(),
+            ["3 web rolls out v2", "6 web rolls out v1", "7 controller-manager-1 takes over"]
+        );
+    }
+}

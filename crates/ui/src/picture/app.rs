@@ -1,0 +1,130 @@
+//! A workload of any kind with its pods: what a person means by "the app".
+
+use std::collections::HashMap;
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use super::{Deployment, Picture, Pod, PodState, Set, Stage, tag};
+
+/// A workload that no other one leads, with its pods.
+#[derive(Debug)]
+pub struct App<'a> {
+    /// Its key in the store.
+    pub key: &'a str,
+    pub kind: &'static str,
+    pub namespace: &'a str,
+    pub name: &'a str,
+    pub uid: &'a str,
+    /// The name and the image of its first container.
+    pub container: &'a str,
+    pub image: &'a str,
+    pub stage: Stage,
+    /// How many pods it is to have.
+    pub desired: i32,
+    /// How many pods of its newest template are ready; of a Job, how many have succeeded.
+    pub done: i32,
+    /// Whether it has pods of an earlier template.
+    pub is_rolling: bool,
+    /// How many pods it is to have at the end of an update that a client drives.
+    pub to_reach: Option<i32>,
+    pub deployment: Option<&'a Deployment>,
+    pub pods: Vec<&'a Pod>,
+}
+
+type ByOwner<'a, T> = HashMap<&'a str, Vec<&'a T>>;
+
+impl Picture {
+    /// Returns every workload that no other one leads, Deployments first.
+    pub(crate) fn apps(&self) -> Vec<App<'_>> {
+        let pods = by_owner(self.pods.values(), |pod| &pod.owner);
+        let sets = by_owner(self.sets.values(), |set| &set.owner);
+        let pods_of = |uid: &str| {
+            let owners = sets.get(uid).into_iter().flatten().map(|set| set.uid.as_str()).chain([uid]);
+            owners.filter_map(|owner| pods.get(owner)).flatten().copied().collect()
+        };
+        let deployments = self.deployments.iter().map(|(key, one)| {
+            let newest = sets.get(one.uid.as_str()).and_then(|sets| sets.iter().max_by_key(|set| set.revision));
+            let newest = newest.filter(|set| set.image == one.image).map_or("", |set| &set.uid);
+            App::of_deployment(key, one, newest, pods_of(&one.uid))
+        });
+        let alone: std::collections::HashSet<&str> = self.alone().map(|set| set.uid.as_str()).collect();
+        let others = self.sets.iter().filter(|(_, set)| alone.contains(set.uid.as_str()));
+        deployments.chain(others.map(|(key, set)| App::of_set(key, set, pods_of(&set.uid)))).collect()
+    }
+}
+
+fn by_owner<'a, T>(all: impl Iterator<Item = &'a T>, owner: impl Fn(&'a T) -> &'a String) -> ByOwner<'a, T> {
+    let mut found = ByOwner::new();
+    for one in all {
+        found.entry(owner(one)).or_default().push(one);
+    }
+    found
+}
+
+fn count(pods: &[&Pod], is_counted: impl Fn(&Pod) -> bool) -> i32 {
+    pods.iter().filter(|pod| is_counted(pod)).count().try_into().unwrap_or(i32::MAX)
+}
+
+impl<'a> App<'a> {
+    fn of_deployment(key: &'a str, one: &'a Deployment, newest: &str, pods: Vec<&'a Pod>) -> Self {
+        Self {
+            key,
+            kind: "Deployment",
+            namespace: &one.namespace,
+            name: &one.name,
+            uid: &one.uid,
+            container: &one.container,
+            image: &one.image,
+            stage: one.stage(),
+            desired: one.limits.desired,
+            done: count(&pods, |pod| pod.owner == newest && pod.state == PodState::Ready),
+            is_rolling: pods.iter().any(|pod| pod.owner != newest && pod.state != PodState::Ended),
+            to_reach: None,
+            deployment: Some(one),
+            pods,
+        }
+    }
+
+    fn of_set(key: &'a str, set: &'a Set, pods: Vec<&'a Pod>) -> Self {
+        let (desired, ready) = (set.desired.unwrap_or(0), count(&pods, |pod| pod.state == PodState::Ready));
+        let (done, is_rolling) = match set.kind {
+            "Job" | "CronJob" => (set.done, false),
+            "StatefulSet" | "DaemonSet" => {
+                let new = count(&pods, |pod| pod.state == PodState::Ready && pod.version == set.version());
+                // The status is older than the pods: one that was just created is not in it.
+                (new.min(set.done), ready > set.done || pods.iter().any(|pod| pod.version != set.version()))
+            }
+            _ => (ready, false),
+        };
+        let by_pods = if set.desired.is_none() || ready == desired { Stage::Complete } else { Stage::InProgress };
+        Self {
+            key,
+            kind: set.kind,
+            namespace: &set.namespace,
+            name: &set.name,
+            uid: &set.uid,
+            container: &set.container,
+            image: &set.image,
+            stage: set.stage.unwrap_or(by_pods),
+            desired,
+            done,
+            is_rolling,
+            to_reach: set.to_reach,
+            deployment: None,
+            pods,
+        }
+    }
+
+    /// Returns the tag of its first image.
+    pub fn version(&self) -> &'a str {
+        tag(self.image)
+    }
+
+    /// Returns a number that changes with its template, its size and the readiness of its pods. An explanation holds as
+    /// long as this stays.
+    pub fn fingerprint(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        (self.image, self.desired, self.stage.words()).hash(&mut hasher);
+        self.pods.iter().for_each(|pod| (&pod.name, pod.state == PodState::Ready).hash(&mut hasher));
+        hasher.finish()
+    }
+}
