@@ -1,7 +1,6 @@
 //! The command line as clap definitions. No logic.
 
 mod access;
-mod auth;
 mod bench;
 mod chaos;
 mod cluster;
@@ -15,10 +14,8 @@ mod hints;
 mod lab;
 mod node;
 mod read;
-mod rolling_update;
 mod rollout;
 mod set;
-mod snapshot;
 mod test;
 mod top;
 mod ui;
@@ -31,8 +28,10 @@ use clap::{Args, Parser, Subcommand};
 use squall_cluster::own_name;
 use squall_lab::help::{examples, examples_below};
 
-pub use access::{CreateBindingArgs, CreateClusterRoleArgs, CreateRoleArgs, CreateTokenArgs, RuleArgs, TokenOutput};
-pub use auth::{AuthCommand, CanIArgs, WhoamiArgs};
+pub use access::{
+    AuthCommand, CanIArgs, CreateBindingArgs, CreateClusterRoleArgs, CreateRoleArgs, CreateTokenArgs, RuleArgs,
+    TokenOutput, WhoamiArgs,
+};
 pub use bench::{
     BenchAllArgs, BenchArgs, BenchCommand, BenchFailoverArgs, BenchRolloutArgs, BenchScaleArgs, BenchSizeArgs,
     BenchStartupArgs, BenchStoreArgs,
@@ -40,7 +39,7 @@ pub use bench::{
 pub use chaos::{ChaosCommand, ChaosListArgs, ChaosRandomArgs, ChaosRunArgs, MergeArgs, ReplayArgs, ReportArgs, Shard};
 pub use cluster::{
     AddArgs, Addable, ClusterCommand, DirArgs, DownArgs, JoinArgs, LeaveArgs, LogsArgs, MemberArgs, PlanArgs,
-    RemoveArgs, ShapeArgs, StatusArgs, UpArgs,
+    RemoveArgs, RestoreArgs, SaveArgs, ShapeArgs, SnapshotCommand, StatusArgs, SummaryArgs, UpArgs,
 };
 pub use create::{
     CreateArgs, CreateBudgetArgs, CreateCommand, CreateCronJobArgs, CreateDeploymentArgs, CreateIngressArgs,
@@ -59,12 +58,11 @@ pub use read::{
     ApiResourcesArgs, DescribeArgs, DiffArgs, EventsArgs, ExplainArgs, GetArgs, HistoryArgs, PodLogsArgs, SelectArgs,
     VersionArgs, WaitArgs, WhyArgs,
 };
-pub use rolling_update::RollingUpdateArgs;
 pub use rollout::{
-    RolloutChangeArgs, RolloutCommand, RolloutHistoryArgs, RolloutStatusArgs, RolloutTargets, RolloutUndoArgs,
+    RollingUpdateArgs, RolloutChangeArgs, RolloutCommand, RolloutHistoryArgs, RolloutStatusArgs, RolloutTargets,
+    RolloutUndoArgs,
 };
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
-pub use snapshot::{RestoreArgs, SaveArgs, SnapshotCommand, SummaryArgs};
 pub use test::{EnvtestArgs, ExploreArgs, FailOn, TestArgs, TestOutput};
 pub use top::{TopCommand, TopNodeArgs, TopPodArgs, Used};
 pub use ui::{UiArgs, WatchArgs};
