@@ -88,7 +88,7 @@ async function fillCard(thing, visit) {
     tip.hidden = true;
     chosen = thing;
   }
-  setTimeout(() => visit === visits && chosen && fillCard(thing, visit).catch(failed), 2_000);
+  setTimeout(() => visit === visits && fillCard(thing, visit).catch(failed), 2_000);
 }
 
 /** Counts the cards that were asked for: only the last is shown. */
@@ -106,6 +106,7 @@ card.addEventListener("beforetoggle", (event) => {
   if (card.contains(document.activeElement) && (handle instanceof HTMLElement || handle instanceof SVGElement)) handle.focus();
   tip.hidden = true;
   chosen = null;
+  visits += 1;
 });
 
 /** Sends a form. What is killed goes dark at once. @param {HTMLFormElement} form @param {HTMLElement | null} button */
@@ -114,10 +115,7 @@ async function act(form, button) {
   new FormData(form, button).forEach((value, name) => body.append(name, String(value)));
   const victim = body.get("inject") === "kill" ? chosen : null;
   victim?.classList.add("dying");
-  if (card.contains(form)) {
-    visits += 1;
-    card.hidePopover();
-  }
+  if (card.contains(form)) card.hidePopover();
   form.reset();
   try {
     const receipt = await (await ask("do", { method: "POST", body })).text();

@@ -24,7 +24,8 @@ function frameOf(mark) {
 reel = {
   seek: showFrame,
   step: (by) => showFrame(current + by),
-  jump: (mark) => showFrame(frameOf(mark)),
+  // Its frame ends a little later, and the marks beside it are found by the time.
+  jump: async (mark) => (await showFrame(frameOf(mark))) && showTime(mark.time),
   position: frameOf,
   pace: 250,
 };

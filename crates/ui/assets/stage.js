@@ -227,7 +227,8 @@ const controls = [
 for (const [id, , does] of controls) element(id, HTMLButtonElement).addEventListener("click", () => does().catch(failed));
 
 document.addEventListener("keydown", (event) => {
-  const isTaken = around(event, event.key === " " ? "button, summary, [role=button], input[type=text]" : "input, pre");
+  const owners = event.key === " " ? ", button, summary, [role=button]" : event.key.startsWith("Arrow") ? ", input, pre" : "";
+  const isTaken = around(event, `input[type=text]${owners}`);
   const control = controls.find(([, key]) => key === event.key);
   if (!control || isTaken || event.ctrlKey || event.altKey || event.metaKey) return;
   event.preventDefault();

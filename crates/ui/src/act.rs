@@ -50,8 +50,10 @@ pub enum Lesson {
     Again,
     /// Do the current step.
     Do,
-    /// End it.
+    /// End it, and leave everything as it is.
     End,
+    /// End it, and remove what is half done.
+    Leave,
 }
 
 /// A submitted form: one field says what to do.

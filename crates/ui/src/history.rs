@@ -104,7 +104,7 @@ fn outages(before: &Surroundings, now: &Surroundings) -> Vec<What> {
     let back = before.keys().filter(|name| !now.contains_key(*name)).map(|name| What::Runs(name.clone()));
     let gone = now.iter().filter(|(name, state)| before.get(*name) != Some(state)).map(|(name, state)| match state {
         ProcessState::Paused => What::Frozen(name.clone()),
-        ProcessState::Stopped | ProcessState::Running => What::Killed(name.clone()),
+        ProcessState::Stopped | ProcessState::Running => What::Down(name.clone()),
     });
     gone.chain(back).collect()
 }
@@ -155,8 +155,8 @@ mod tests {
         let mut history = History::default();
         let moments = [
             ("apiserver-0* apiserver-1 kubelet-2 runtime-2", ""),
-            ("apiserver-0*- apiserver-1 kubelet-2 runtime-2", "apiserver-0 killed"),
-            ("apiserver-0- apiserver-1* kubelet-2 runtime-2-", "node-2 killed, apiserver-1 takes over"),
+            ("apiserver-0*- apiserver-1 kubelet-2 runtime-2", "apiserver-0 down"),
+            ("apiserver-0- apiserver-1* kubelet-2 runtime-2-", "node-2 down, apiserver-1 takes over"),
             ("apiserver-0- apiserver-1* kubelet-2- runtime-2-", ""),
             ("apiserver-0 apiserver-1* kubelet-2- runtime-2-", "apiserver-0 runs again"),
         ];

@@ -27,7 +27,7 @@ pub enum What {
     /// A workload began to roll out a version.
     Rollout { name: String, version: String },
     /// A member, a node or a command has ended.
-    Killed(String),
+    Down(String),
     /// A member or a node was frozen.
     Frozen(String),
     /// A member or a node runs again.
@@ -49,7 +49,7 @@ impl What {
     pub const fn sort(&self) -> (&'static str, &'static str) {
         match self {
             Self::Rollout { .. } => ("rollout", "▲"),
-            Self::Killed(_) | Self::Frozen(_) | Self::Broken(_) | Self::NodeLost(_) => ("fault", "✕"),
+            Self::Down(_) | Self::Frozen(_) | Self::Broken(_) | Self::NodeLost(_) => ("fault", "✕"),
             Self::Runs(_) | Self::Healed(_) => ("healed", "✓"),
             Self::Leads(_) => ("takeover", "★"),
             Self::Failures => ("failures", "!"),
@@ -60,7 +60,7 @@ impl What {
     pub fn words(&self, language: Language) -> String {
         match self {
             Self::Rollout { name, version } => say!(language, "{name} rolls out {version}", "{name} {version} 롤아웃"),
-            Self::Killed(name) => say!(language, "{name} killed", "{name} 강제 종료"),
+            Self::Down(name) => say!(language, "{name} down", "{name} 다운"),
             Self::Frozen(name) => say!(language, "{name} frozen", "{name} 일시 정지"),
             Self::Runs(name) => say!(language, "{name} runs again", "{name} 복구"),
             Self::Broken(fault) => language.fault(fault),

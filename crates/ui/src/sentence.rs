@@ -79,6 +79,12 @@ impl<'a> Sentence<'a> {
             Some(cause) => (Tone::Bad, say!(language, "stuck: {cause}", "멈춤: {cause}")),
             None => progress(app, language),
         };
+        let says = match answer.and_then(|answer| answer.gate) {
+            Some("MinReadySeconds") => {
+                say!(language, "{says}, held by minReadySeconds", "{says}, minReadySeconds 대기 중")
+            }
+            _ => says,
+        };
         let Some(harm) = harm(app, around, requests, language) else { return Self { tone, says, answer } };
         let says = match tone {
             Tone::Good if app.desired > 0 => say!(language, "complete, but {harm}", "완료됐지만 {harm}"),
@@ -86,6 +92,12 @@ impl<'a> Sentence<'a> {
             Tone::Good | Tone::Held | Tone::Moving => say!(language, "{says}, but {harm}", "{says}, 단 {harm}"),
         };
         Self { tone: Tone::Bad, says, answer }
+    }
+
+    /// Returns the answer of `why` without the times that it counts down: it is shown for longer than these hold.
+    pub fn reason(&self) -> Option<&str> {
+        let answer = self.answer.filter(|answer| answer.gate != Some("MinReadySeconds"))?;
+        answer.says.split("; its progress deadline is in ").next()
     }
 
     /// Returns what to do, unless time may do it.
@@ -131,7 +143,7 @@ fn progress(app: &App<'_>, language: Language) -> (Tone, String) {
     let is_unseen = app.deployment.is_some_and(|one| !one.is_observed);
     match (app.stage, app.kind) {
         (Stage::Paused, "Job" | "CronJob") => (Tone::Held, say!(language, "suspended", "일시 중단됨")),
-        (_, "CronJob") => (Tone::Good, say!(language, "follows its schedule", "일정에 따라 실행")),
+        (_, "CronJob") => (Tone::Good, say!(language, "is scheduled", "스케줄 등록됨")),
         (Stage::Failed, _) => {
             (Tone::Bad, say!(language, "failed: {done} of {desired} done", "실패: {desired}개 중 {done}개 완료"))
         }
@@ -144,13 +156,17 @@ fn progress(app: &App<'_>, language: Language) -> (Tone, String) {
             say!(
                 language,
                 "paused: {done} of {desired} run {version}",
-                "일시 정지: {desired}개 중 {done}개가 {version}"
+                "일시 정지: {desired}개 중 {done}개가 {version} 실행 중"
             ),
         ),
         (Stage::Complete, _) if desired == 0 => (Tone::Good, say!(language, "wants no pods", "파드 0개로 설정됨")),
         (Stage::Complete, _) => (
             Tone::Good,
-            say!(language, "complete: {done} of {desired} run {version}", "완료: {desired}개 중 {done}개가 {version}"),
+            say!(
+                language,
+                "complete: {done} of {desired} run {version}",
+                "완료: {desired}개 중 {done}개가 {version} 실행 중"
+            ),
         ),
         (Stage::InProgress, _) if is_unseen => {
             (Tone::Moving, say!(language, "changed, and waits for a controller", "변경됨, 컨트롤러를 기다리는 중"))
@@ -176,13 +192,15 @@ fn harm(app: &App<'_>, around: &Surroundings, requests: Option<&Recent<'_>>, lan
             !recent.answered.contains_key(**version) && app.pods.iter().any(|pod| pod.version == **version)
         };
         return Some(match (recent.refused.keys().find(is_broken), recent.percent_lost()) {
-            (Some(version), _) => say!(language, "every request to {version} fails", "{version} 요청이 모두 실패"),
+            (Some(version), _) => {
+                say!(language, "every request to {version} fails", "{version} 파드로 가는 요청이 모두 실패")
+            }
             (None, 100) => say!(language, "every request fails", "요청이 모두 실패"),
             (None, percent) => say!(language, "{percent} % of requests fail", "요청의 {percent}%가 실패"),
         });
     }
     let node = &app.pods.iter().find(|pod| pod.state == PodState::Ready && around.is_down(&pod.node))?.node;
-    Some(say!(language, "a pod is on {node}, which is down", "파드가 다운된 {node}에 있음"))
+    Some(say!(language, "a pod is on {node}, which is down", "다운된 노드 {node}에 파드가 있음"))
 }
 
 /// Asks `why` whenever a workload stands still, and tells the answers.
@@ -274,6 +292,7 @@ mod tests {
         for (pods, status, requests, says) in [
             (&[2, 2, 2][..], &complete, None, "complete: 3 of 3 run v2"),
             (&[1, 1, 2, 2], &none, requests(&[("v1", 5)], &[], 0), "rolling out v2: 2 of 3"),
+            (&[2, 2], &complete, None, "2 of 3 pods are ready"),
             (&[2], &none, None, "1 of 3 pods are ready"),
             (&[1, 1, 1], &overdue, None, "stuck: no progress within its deadline"),
             (&[2, 2, 2], &complete, requests(&[], &[("v2", 9)], 9), "complete, but every request to v2 fails"),

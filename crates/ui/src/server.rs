@@ -74,6 +74,7 @@ pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, page: Arc
     let room = page.door.path();
     let driven = shown(&room, Seat::Driver)
         .route(&format!("{room}do"), post(act))
+        .route(&format!("{room}why/{{revision}}"), get(why))
         .route(&format!("{room}recording"), get(recording))
         .layer(middleware::from_fn_with_state(page.clone(), known_browsers))
         .layer(DefaultBodyLimit::max(LONGEST))
@@ -104,7 +105,6 @@ fn shown(path: &str, seat: Seat) -> Router<Arc<Page>> {
         .route(path, get(document))
         .route(&at("live"), get(live))
         .route(&at("at/{revision}"), get(past))
-        .route(&at("why/{revision}"), get(why))
         .route(&at("card"), get(card))
         .layer(Extension(seat))
 }
@@ -209,8 +209,11 @@ async fn past(Path(revision): Path<u64>, (State(page), Extension(seat), Query(as
 async fn card((State(page), Extension(seat), Query(asks)): Asked) -> Response {
     let audience = Audience { language: asks.lang, seat };
     // Processes and lines have no answer, and without a quorum nothing has. The card says the rest all the same.
-    let answer =
-        tokio::time::timeout(PATIENCE, explain(&page, asks.revision, &asks.key)).await.ok().and_then(Result::ok);
+    let answer = tokio::time::timeout(PATIENCE, explain(&page, asks.revision, &asks.key))
+        .await
+        .ok()
+        .and_then(Result::ok)
+        .filter(|_| seat == Seat::Driver);
     wound(move || {
         let drawn = |scene: &Scene<'_>| Html(page::card(scene, &asks.key, answer.as_ref()).into_string());
         if let Some(revision) = asks.revision {

@@ -20,6 +20,8 @@ pub struct Commands {
     /// Their working directory.
     folder: TempDir,
     ran: Vec<Ran>,
+    /// Those that were asked to end, and may still clean up.
+    leaving: Vec<Ran>,
     count: u64,
 }
 
@@ -44,7 +46,7 @@ impl Commands {
         for (name, text) in files {
             std::fs::write(folder.path().join(name), text)?;
         }
-        Ok(Self { folder, ran: Vec::new(), count: 0 })
+        Ok(Self { folder, ran: Vec::new(), leaving: Vec::new(), count: 0 })
     }
 
     /// Starts `squall` with these words, and returns the command's number. The line is as the user typed it.
@@ -86,6 +88,7 @@ impl Commands {
         for ran in self.ran.extract_if(.., |ran| ran.shown.line.starts_with(words)) {
             // It may have ended by itself.
             ran.process.terminate().ok();
+            self.leaving.push(ran);
         }
     }
 
@@ -100,6 +103,7 @@ impl Commands {
 
     /// Reads what the commands have written, and returns them, oldest first.
     pub fn read(&mut self) -> Vec<Command> {
+        self.leaving.retain_mut(|ran| matches!(ran.process.ended(), Ok(None)));
         for ran in self.ran.iter_mut().filter(|ran| ran.shown.code.is_none()) {
             // In this order, its last output is read too.
             let ended = ran.process.ended().unwrap_or(Some(-1));

@@ -6,7 +6,9 @@ use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail, ensure};
 use jiff::Timestamp;
-use squall_client::Client;
+use squall_api::core::v1::Service;
+use squall_api::meta::parse_resource_version;
+use squall_client::{Api, Client};
 use squall_cluster::{Cluster, Role};
 use squall_lab::faults::by_hand::{Healed, heal, unused_name};
 use squall_lab::faults::{Fault, Scene};
@@ -87,7 +89,12 @@ impl<'a> Hands<'a> {
 
     async fn act(&mut self, act: Act) -> anyhow::Result<String> {
         match act {
-            Act::Inject(fault, name) => self.inject(&fault, name).await,
+            Act::Inject(fault, name) => {
+                let receipt = self.inject(&fault, name).await?;
+                let is_it = |deed| matches!(deed, Deed::Fault(_)) && receipt.starts_with("kill controller-");
+                self.lesson.iter_mut().for_each(|lesson| lesson.notice(is_it));
+                Ok(receipt)
+            }
             Act::Heal(name) => {
                 let receipts = self.heal(name).await;
                 ensure!(!receipts.is_empty(), "there is no such fault any more");
@@ -95,10 +102,13 @@ impl<'a> Hands<'a> {
             }
             Act::Run(line, words) => {
                 let receipt = format!("squall {line}");
+                self.lesson
+                    .iter_mut()
+                    .for_each(|lesson| lesson.notice(|deed| matches!(deed, Deed::Run(own) if own == line)));
                 self.commands.run(self.cluster.get_mut(), line, words).map(|_| receipt)
             }
             Act::Kill(id) => self.kill(|command| command.id == id),
-            Act::Load(service) => self.load(service).map(|()| String::new()),
+            Act::Load(service) => self.load(service).await.map(|()| String::new()),
             Act::Lesson(act, typed) => self.follow(act, typed).await.map(|()| String::new()),
         }
     }
@@ -139,20 +149,23 @@ impl<'a> Hands<'a> {
 
     fn kill(&self, fits: impl Fn(&Command) -> bool) -> anyhow::Result<String> {
         let line = self.commands.kill(fits)?;
-        self.senses.film.mark(now(), What::Killed(line.split(' ').next().unwrap_or_default().to_owned()));
+        self.senses.film.mark(now(), What::Down(line.split(' ').next().unwrap_or_default().to_owned()));
         Ok(format!("killed squall {line}"))
     }
 
-    fn load(&mut self, service: Option<String>) -> anyhow::Result<()> {
-        self.users = match service {
-            None => None,
-            Some(name) => {
-                let name = if name.contains('/') { name } else { format!("default/{name}") };
-                let address = self.senses.film.look(|picture| picture.service(&name).map(|one| one.address.clone()));
-                let address = address.with_context(|| format!("there is no service {name}"))?;
-                Some(Users::of(name, address.map_err(|problem| anyhow!(problem))?))
-            }
-        };
+    async fn load(&mut self, service: Option<String>) -> anyhow::Result<()> {
+        self.users = None;
+        let Some(service) = service else { return Ok(()) };
+        let (namespace, name) = service.split_once('/').unwrap_or(("default", &service));
+        let (film, whole) = (self.senses.film, format!("{namespace}/{name}"));
+        let address = || film.look(|picture| picture.service(&whole).map(|service| service.address.clone()));
+        if address().is_none() {
+            // The film may be a little behind.
+            let found = Api::<Service>::new(self.client.clone(), namespace).get(name).await?;
+            film.reaches(parse_resource_version(&found.metadata.resource_version)?).await;
+        }
+        let address = address().with_context(|| format!("there is no service {whole}"))?;
+        self.users = Some(Users::of(whole, address.map_err(|problem| anyhow!(problem))?));
         Ok(())
     }
 
@@ -166,12 +179,14 @@ impl<'a> Hands<'a> {
             }
             (Lesson::Test, _) => self.set_up(Course::Manifests, 0).await,
             (Lesson::Again, Some(lesson)) => self.set_up(lesson.course, lesson.step).await,
-            (Lesson::End, Some(lesson)) => {
+            (Lesson::Leave, Some(lesson)) if !lesson.is_over() => {
                 self.lesson = None;
-                // Nothing stays half done.
-                if lesson.is_over() { Ok(()) } else { self.clear(lesson.course).await }
+                self.clear(lesson.course).await
             }
-            (Lesson::End, None) => Ok(()),
+            (Lesson::End | Lesson::Leave, _) => {
+                self.lesson = None;
+                Ok(())
+            }
             (Lesson::Do, Some(mut lesson)) => {
                 let deed = lesson.press().context("this step is under way, or has to be set up again")?;
                 if deed == Deed::Test {
@@ -186,6 +201,9 @@ impl<'a> Hands<'a> {
     }
 
     async fn set_up(&mut self, course: Course, step: usize) -> anyhow::Result<()> {
+        if let Some(other) = self.senses.film.look(lesson::obstacle).filter(|_| course == Course::Chapter) {
+            bail!("the pods of {other} have the lesson's label app=kubia; delete it first");
+        }
         self.clear(course).await?;
         self.lesson = Some(Progress::towards(course, step));
         Ok(())
@@ -209,10 +227,8 @@ impl<'a> Hands<'a> {
     async fn perform(&mut self, deed: Deed) -> anyhow::Result<()> {
         match deed {
             Deed::Run(line) => self.awaited = Some(self.run(line)?),
-            Deed::Test => {
-                self.run(&shlex::try_join(lesson::test(&self.manifests))?)?;
-            }
-            Deed::Load(service) => self.load(Some(service.to_owned()))?,
+            Deed::Test => self.awaited = Some(self.run(&shlex::try_join(lesson::test(&self.manifests))?)?),
+            Deed::Load(service) => self.load(Some(service.to_owned())).await?,
             Deed::Kill(line) => drop(self.kill(|command| command.line == line)?),
             Deed::Fault(fault) => drop(self.inject(&serde_json::from_str(fault)?, None).await?),
             Deed::Heal => drop(self.heal(None).await),
@@ -233,11 +249,17 @@ impl<'a> Hands<'a> {
         if awaited.is_some_and(|command| command.line == CLEAN_UP && command.code.is_none()) {
             return;
         }
-        let has_failed = awaited.is_some_and(|command| command.code.is_some_and(|code| code > 0));
+        let step = lesson.step;
+        let has_failed = awaited.is_some_and(|command| command.code.is_some_and(|code| code != 0));
         let deed = self.senses.film.look(|picture| lesson.look(picture, around));
+        // The command of a step that is done may end as it likes.
+        let is_done = lesson.step != step || deed.is_some();
+        if is_done {
+            self.awaited = None;
+        }
         let done = match deed {
             Some(deed) => self.perform(deed).await,
-            None if has_failed && matches!(lesson.phase(), Phase::Doing | Phase::SettingUp) => {
+            None if has_failed && !is_done && matches!(lesson.phase(), Phase::Doing | Phase::SettingUp) => {
                 Err(anyhow!("its command failed"))
             }
             None => Ok(()),

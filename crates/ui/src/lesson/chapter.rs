@@ -4,7 +4,7 @@
 use squall_cluster::{ProcessState, Role};
 
 use super::{Deed, SAMPLE, Step, last};
-use crate::picture::{Deployment, Picture, PodState, tag};
+use crate::picture::{Deployment, Picture, Pod, PodState, tag};
 use crate::surroundings::Surroundings;
 
 /// Removes everything that the lesson creates.
@@ -102,7 +102,7 @@ pub const STEPS: &[Step] = &[
     },
     Step {
         holds: |picture, around| is_asked(picture, around) && is_complete(picture, "v1"),
-        title: ["The same update, declared", "같은 업데이트를 선언으로"],
+        title: ["The same update, declared", "같은 업데이트를 선언형으로"],
         text: [
             "Users are served again. Declare version 2; the command ends at once. This manifest wants each new pod to \
              prove itself for days (minReadySeconds), so the rollout will wait after the first.",
@@ -145,8 +145,8 @@ pub const STEPS: &[Step] = &[
         text: [
             "All pods run version 2. The old ReplicaSet is still there without pods, so one command brings version 1 back. \
              A request may fail when a pod ends before all nodes know it.",
-            "모든 파드가 버전 2입니다. 이전 레플리카셋이 파드 없이 남아 있어서 명령 하나로 버전 1로 돌아갈 수 있습니다. 모든 \
-             노드가 알기 전에 파드가 종료되면 요청이 몇 개 실패할 수 있습니다.",
+            "모든 파드가 버전 2입니다. 이전 레플리카셋이 파드 없이 남아 있어서 명령 하나로 버전 1로 돌아갈 수 있습니다. 엔드포인트 \
+             변경이 모든 노드에 반영되기 전에 파드가 종료되면 요청이 몇 개 실패할 수 있습니다.",
         ],
         button: Some((["Undo it", "롤백하기"], Deed::Run("rollout undo deployment kubia"))),
     },
@@ -165,19 +165,31 @@ pub const STEPS: &[Step] = &[
         text: [
             "A client that drives an update leaves it half done when it dies. A declared state is reached whoever dies. Now \
              click a node, a process or a line, and break what you like.",
-            "클라이언트가 주도하는 업데이트는 클라이언트가 죽으면 중간에 멈춥니다. 선언한 상태는 누가 죽어도 결국 이루어집니다. \
+            "클라이언트가 주도하는 업데이트는 클라이언트가 죽으면 중간에 멈춥니다. 선언한 상태는 어떤 프로세스가 죽어도 결국 반영됩니다. \
              이제 노드, 프로세스, 연결선을 눌러 마음껏 장애를 내 보세요.",
         ],
         button: None,
     },
 ];
 
-/// Whether none of the lesson's workloads and pods is there.
+/// The keys of the lesson's workloads.
+const OWN: [&str; 3] = [
+    "replicationcontrollers/default/kubia-v1",
+    "replicationcontrollers/default/kubia-v2",
+    "deployments.apps/default/kubia",
+];
+
+/// Returns a workload of somebody else whose pods the lesson's service would send requests to.
+pub fn obstacle(picture: &Picture) -> Option<String> {
+    let is_kubia = |pod: &&Pod| pod.namespace == "default" && pod.labels.get("app").is_some_and(|app| app == "kubia");
+    let other = picture.apps().into_iter().find(|app| !OWN.contains(&app.key) && app.pods.iter().any(is_kubia))?;
+    Some(format!("{}/{}", other.kind.to_lowercase(), other.name))
+}
+
+/// Whether none of the lesson's workloads is there, and no pod behind its service.
 fn is_empty(picture: &Picture) -> bool {
-    let is_own =
-        |namespace: &str, name: &str| namespace == "default" && ["kubia", "kubia-v1", "kubia-v2"].contains(&name);
     let is_served = |pod| picture.service(SERVICE).is_some_and(|service| service.selects(pod));
-    picture.apps().iter().all(|app| !is_own(app.namespace, app.name)) && !picture.pods.values().any(is_served)
+    picture.apps().iter().all(|app| !OWN.contains(&app.key)) && !picture.pods.values().any(is_served)
 }
 
 /// Whether users send requests to the lesson's service.

@@ -15,14 +15,14 @@ pub fn test(path: &str) -> [&str; 6] {
 pub const STEPS: &[Step] = &[
     Step {
         holds: |_, around| last(around, "test ").is_none(),
-        title: ["Your own manifests", "내 매니페스트 시험하기"],
+        title: ["Your own manifests", "내 매니페스트 테스트하기"],
         text: [
             "squall test deploys manifests to clusters of its own, sends requests, and plays a rollout and a drain. Name a \
              file or a folder, or leave the field empty for a sample. Your files and this cluster stay as they are.",
             "squall test는 매니페스트를 별도의 클러스터에 배포한 뒤, 요청을 보내면서 롤아웃과 드레인을 재현합니다. 파일이나 폴더 \
              경로를 입력하세요. 비워 두면 예제를 사용합니다. 내 파일과 이 클러스터는 바뀌지 않습니다.",
         ],
-        button: Some((["Test them", "시험하기"], Deed::Test)),
+        button: Some((["Test them", "테스트하기"], Deed::Test)),
     },
     Step {
         holds: |_, around| answer(around).is_some(),
@@ -30,14 +30,14 @@ pub const STEPS: &[Step] = &[
         text: [
             "Each case says how many requests were lost, and why. MEND names the line to change. Squall has put these \
              changes into a copy of the manifests: test it too.",
-            "상황마다 요청이 몇 개나, 왜 유실됐는지 나옵니다. MEND는 고쳐야 할 줄입니다. Squall이 이 수정을 반영한 사본을 만들어 \
-             두었으니 사본도 시험해 보세요.",
+            "시나리오마다 요청이 몇 개나, 왜 유실됐는지 나옵니다. MEND는 고쳐야 할 줄입니다. Squall이 이 수정을 반영한 사본을 만들어 \
+             두었으니 사본도 테스트해 보세요.",
         ],
-        button: Some((["Test the mended copy", "수정본 시험하기"], Deed::Run(MENDED))),
+        button: Some((["Test the mended copy", "수정본 테스트하기"], Deed::Run(MENDED))),
     },
     Step {
         holds: |_, around| {
-            let is_tested = last(around, MENDED).is_some_and(|command| command.code.is_some());
+            let is_tested = last(around, MENDED).is_some_and(|command| command.code.is_some_and(|code| code >= 0));
             is_tested || answer(around).is_some_and(|answer| !answer.contains("MEND "))
         },
         title: ["Ask before you deploy", "배포하기 전에 확인하기"],
@@ -51,8 +51,9 @@ pub const STEPS: &[Step] = &[
     },
 ];
 
-/// Returns the output of the first test, once it has ended.
+/// Returns the output of the first test, once it has ended with a verdict.
 fn answer(around: &Surroundings) -> Option<&str> {
     let first = around.commands.iter().find(|command| command.line.starts_with("test "))?;
-    first.code.map(|_| first.output.as_str())
+    let is_verdict = |line: &str| ["PASS", "FAIL", "INCONCLUSIVE"].iter().any(|word| line.starts_with(word));
+    (first.code.is_some() && first.output.lines().any(is_verdict)).then_some(&first.output)
 }

@@ -10,7 +10,7 @@ use crate::language::Text;
 use crate::picture::Picture;
 use crate::surroundings::{Command, Surroundings};
 
-pub use chapter::{CLEAN_UP, UPDATE, files};
+pub use chapter::{CLEAN_UP, UPDATE, files, obstacle};
 pub use manifests::{SAMPLE, test};
 
 /// A lesson.
@@ -110,6 +110,14 @@ impl Progress {
         Some(deed)
     }
 
+    /// The reader has done something by hand. If that is the deed of the step, it counts as its button.
+    pub fn notice(&mut self, is_it: impl Fn(Deed) -> bool) {
+        let mut pressed = *self;
+        if pressed.press().is_some_and(is_it) {
+            *self = pressed;
+        }
+    }
+
     /// The deed has failed: the reader decides how it goes on.
     pub fn fail(&mut self) {
         (self.reached, self.phase) = (Some(self.step), Phase::Astray);
@@ -118,8 +126,8 @@ impl Progress {
     /// Looks at the cluster. Returns a deed that is to be done without the reader.
     pub fn look(&mut self, picture: &Picture, around: &Surroundings) -> Option<Deed> {
         let holds = |step: usize| self.course.steps().get(step).is_some_and(|step| (step.holds)(picture, around));
-        let next = self.reached.map_or(0, |reached| reached + 1);
-        if holds(next) {
+        // A step may have nothing left to do.
+        if let Some(next) = (self.reached.map_or(0, |reached| reached + 1)..).take_while(|step| holds(*step)).last() {
             (self.reached, self.step, self.phase) = (Some(next), self.step.max(next), Phase::Reading);
         } else if self.phase != Phase::Doing && !self.is_over() {
             self.phase = if self.reached.is_some_and(holds) { Phase::Reading } else { Phase::Astray };
@@ -149,7 +157,7 @@ mod tests {
 
     #[test]
     fn a_step_is_pressed_once_and_notices_when_its_state_is_gone() {
-        let (picture, tested) = (Picture::default(), after(&[("test web.yaml", "MEND  web.yaml:3", Some(1))]));
+        let (picture, tested) = (Picture::default(), after(&[("test web.yaml", "MEND  web.yaml:3\nFAIL", Some(1))]));
         let mut progress = Progress::towards(Course::Manifests, 0);
         assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
         assert_eq!(progress.look(&picture, &after(&[])), None);

@@ -33,9 +33,9 @@ const FAULTS: [(&str, Text, &[Role]); 11] = [
     ("restart", ["Restart", "재시작"], ANY),
     ("slowDisk", ["Slow its disk", "디스크 지연"], &[Role::Apiserver]),
     ("fullDisk", ["Fill its disk", "디스크 가득 채우기"], &[Role::Apiserver]),
-    ("tear", ["Kill it in a write", "쓰는 도중 종료"], &[Role::Apiserver]),
+    ("tear", ["Kill it in a write", "쓰기 도중 강제 종료"], &[Role::Apiserver]),
     ("hold", ["Hold back its events", "watch 이벤트 보류"], &[Role::ControllerManager]),
-    ("clock", ["Skew its clock", "시계 어긋나게 하기"], &[Role::Apiserver, Role::ControllerManager]),
+    ("clock", ["Skew its clock", "시간 오차 주입"], &[Role::Apiserver, Role::ControllerManager]),
 ];
 
 /// A card before it is drawn.
@@ -84,7 +84,7 @@ fn of_member(name: &str, scene: &Scene<'_>) -> Option<Card> {
         ],
         (Part::Leader, _) => [
             "It holds the Lease, so it runs the controllers and the scheduler.",
-            "Lease를 쥐고 있어서 컨트롤러와 스케줄러를 실행합니다.",
+            "Lease를 보유하고 있어 컨트롤러와 스케줄러를 실행합니다.",
         ],
         (Part::Follower, _) => [
             "It keeps a copy of the store, and can be elected.",
@@ -101,7 +101,7 @@ fn of_member(name: &str, scene: &Scene<'_>) -> Option<Card> {
             "Its process is frozen. Its connections stay open.",
             "프로세스가 멈춰 있습니다. 연결은 열린 채로 남습니다.",
         ],
-        (Part::Killed, _) => ["Its process has ended.", "프로세스가 종료되었습니다."],
+        (Part::Down, _) => ["Its process has ended.", "프로세스가 종료되었습니다."],
     };
     let (term, lag) = (one.status.as_ref().map(|status| status.term), one.lag);
     let about = html! {

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use maud::{Markup, html};
 
 use super::region::Region;
-use super::{Scene, clock};
+use super::{Scene, Seat, clock};
 use crate::language::say;
 use crate::picture::Event;
 use crate::surroundings::Command;
@@ -52,7 +52,8 @@ pub fn events(scene: &Scene<'_>) -> Region {
             @for event in events {
                 li {
                     time { (clock(event.time.as_millisecond())) }
-                    " " b.bad[event.is_warning] { (event.reason) } " " (event.about) ": " (event.message)
+                    " " b.bad[event.is_warning] { (event.reason) } " " (event.about)
+                    @if scene.seat == Seat::Driver { ": " (event.message) }
                     @if event.count > 1 { span.soft { " (" (event.count) " ×)" } }
                 }
             }

@@ -107,11 +107,11 @@ fn film(language: Language, is_file: bool) -> Markup {
     };
     html! {
         footer id="film" {
-            (button("earlier", "⇤", ["the mark before ([)", "이전 표시 ([)"]))
+            (button("earlier", "⇤", ["the mark before ([)", "이전 마커 ([)"]))
             (button("previous", "‹", ["one step back (←)", "한 단계 뒤로 (←)"]))
             (button("play", "", ["play or stop (space)", "재생/정지 (스페이스)"]))
             (button("next", "›", ["one step on (→)", "한 단계 앞으로 (→)"]))
-            (button("later", "⇥", ["the next mark (])", "다음 표시 (])"]))
+            (button("later", "⇥", ["the next mark (])", "다음 마커 (])"]))
             div id="track" {
                 input id="revision" type="range" min="0" max="0" value="0" aria-label=(language.of(["moment", "시점"]));
                 div id="marks" {}

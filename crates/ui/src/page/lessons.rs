@@ -29,7 +29,7 @@ fn choice(scene: &Scene<'_>) -> Markup {
         div.choice {
             h2 { (scene.text(["Click anything to break it, or take a lesson", "무엇이든 눌러 장애를 내거나 실습해 보세요"])) }
             (scene.button("", ("lesson", "begin"), scene.text(["Why a Deployment beats rolling-update", "rolling-update보다 디플로이먼트가 나은 이유"])))
-            p.soft { (scene.text(["It first deletes whatever is named kubia, and heals all faults.", "시작할 때 이름이 kubia인 리소스를 지우고 모든 장애를 복구합니다."])) }
+            p.soft { (scene.text(["It first deletes the service and the Deployment kubia, and heals all faults.", "시작할 때 kubia 서비스와 디플로이먼트를 지우고 모든 장애를 복구합니다."])) }
             (scene.button("", ("lesson", "test"), scene.text(["What would my users have seen?", "내 사용자는 무엇을 겪게 될까?"])))
         }
     }
@@ -64,7 +64,7 @@ fn of_step(step: &Step, phase: Phase, scene: &Scene<'_>) -> Markup {
         }
         @if phase == Phase::Astray { (again("main")) }
         div.ways {
-            (scene.button("quiet", ("lesson", "end"), scene.text(end)))
+            (scene.button("quiet", ("lesson", "leave"), scene.text(end)))
             @if matches!(phase, Phase::Doing | Phase::SettingUp) { (again("quiet")) }
         }
     }

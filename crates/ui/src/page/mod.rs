@@ -39,7 +39,7 @@ pub use region::{Region, Sent};
 pub enum Seat {
     /// It may do what the cluster's administrator may.
     Driver,
-    /// It sees no commands and no values of fields, which may be secret, and does nothing.
+    /// It sees no commands, values of fields or messages, which may have secrets, and does nothing.
     Watcher,
 }
 

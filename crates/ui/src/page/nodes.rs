@@ -93,9 +93,9 @@ pub fn state(node: &Node, scene: &Scene<'_>) -> (&'static str, Option<Text>) {
     let [runtime, kubelet] = [Role::Runtime, Role::Kubelet].map(|role| scene.around.state_on(&node.name, role));
     match (runtime, kubelet) {
         (ProcessState::Stopped, _) if node.is_ready => {
-            ("dead", Some(["✕ killed, not noticed yet", "✕ 종료됨, 아직 미감지"]))
+            ("dead", Some(["✕ down, still counted as ready", "✕ 다운, 아직 감지되지 않음"]))
         }
-        (ProcessState::Stopped, _) => ("dead", Some(["✕ killed", "✕ 종료됨"])),
+        (ProcessState::Stopped, _) => ("dead", Some(["✕ down", "✕ 다운"])),
         (ProcessState::Paused, _) | (_, ProcessState::Paused) => ("frozen", Some(["‖ frozen", "‖ 일시 정지"])),
         (_, ProcessState::Stopped) => ("lost", Some(["✕ no kubelet", "✕ kubelet 종료됨"])),
         _ if !node.is_ready => ("lost", Some(["not ready", "NotReady"])),

@@ -24,7 +24,7 @@ pub enum Part {
     /// It runs, and knows no leader.
     Adrift,
     Frozen,
-    Killed,
+    Down,
 }
 
 impl Part {
@@ -32,7 +32,7 @@ impl Part {
     pub fn of(one: &Standing, scene: &Scene<'_>) -> Self {
         let leader = scene.around.leader(one.member.role).map(|leader| leader.member);
         match one.state {
-            ProcessState::Stopped => Self::Killed,
+            ProcessState::Stopped => Self::Down,
             ProcessState::Paused => Self::Frozen,
             ProcessState::Running if leader == Some(one.member) => Self::Leader,
             ProcessState::Running if one.role == "standby" => Self::Standby,
@@ -43,15 +43,16 @@ impl Part {
         }
     }
 
-    /// Returns its class, and a word for it.
-    pub const fn words(self) -> (&'static str, Text) {
+    /// Returns its class, and words for it in a role.
+    pub const fn words(self, role: Role) -> (&'static str, Text) {
         match self {
-            Self::Leader => ("leader", ["★ leader", "★ 리더"]),
+            Self::Leader if matches!(role, Role::Apiserver) => ("leader", ["★ leads the store", "★ 스토어 리더"]),
+            Self::Leader => ("leader", ["★ leads the rollouts", "★ 컨트롤러 리더"]),
             Self::Follower => ("follower", ["follower", "팔로워"]),
             Self::Standby => ("standby", ["standby", "대기"]),
             Self::Adrift => ("adrift", ["knows no leader", "리더 없음"]),
             Self::Frozen => ("frozen", ["‖ frozen", "‖ 일시 정지"]),
-            Self::Killed => ("dead", ["✕ killed", "✕ 종료됨"]),
+            Self::Down => ("dead", ["✕ down", "✕ 다운"]),
         }
     }
 }
@@ -92,7 +93,7 @@ pub fn region(scene: &Scene<'_>) -> Region {
 }
 
 fn member(one: &Standing, scene: &Scene<'_>) -> Markup {
-    let (class, words) = Part::of(one, scene).words();
+    let (class, words) = Part::of(one, scene).words(one.member.role);
     let is_broken = scene.around.faults.iter().any(|fault| fault.member == one.member && !fault.is_of_process());
     html! {
         button.member.(class).broken[is_broken] id=(one.member) data-thing={ "member/" (one.member) } {

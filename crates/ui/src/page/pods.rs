@@ -51,7 +51,7 @@ pub fn chip(pod: &Pod, app: &str, scene: &Scene<'_>) -> Markup {
     let says = format!("{}: {}, {}", pod.name, pod.version, pod.says);
     html! {
         button.pod.(colour(&pod.version)).(pod.state.word()).errs[errs] id=(id(pod)) data-thing=(id(pod)) data-tip=(says) aria-label=(says) {
-            i { b { (pod.version) } }
+            i { b.long[pod.version.len() > 4] { (pod.version) } }
             span { (caption) }
         }
     }

@@ -58,6 +58,7 @@ fn invitation(scene: &Scene<'_>) -> Markup {
 /// Whether users are served, and by which versions.
 fn verdict(scene: &Scene<'_>, load: &Load) -> Markup {
     let (recent, language) = (Recent::of(&load.periods), scene.language);
+    let versions: BTreeSet<&String> = load.periods.iter().flat_map(|period| period.answered.keys()).collect();
     let all = (recent.served() + recent.lost).max(1);
     let (failed, sent) = load.periods.iter().fold((0, 0), |(failed, sent), one| (failed + one.failed, sent + one.sent));
     html! {
@@ -65,14 +66,16 @@ fn verdict(scene: &Scene<'_>, load: &Load) -> Markup {
             @match recent.percent_lost() {
                 0 if recent.served() == 0 => h2.soft { (scene.text(["Waiting for answers", "응답을 기다리는 중"])) },
                 0 => h2.good { (scene.text(["✓ All users are served", "✓ 모든 요청 정상 처리"])) },
-                100 => h2.bad { (scene.text(["✕ Every request fails", "✕ 모든 요청 실패"])) },
-                percent => h2.bad { (say!(language, "✕ {percent} % of requests fail", "✕ 요청의 {percent}% 실패")) },
+                100 => h2.bad { (scene.text(["✕ Every request fails now", "✕ 현재 모든 요청 실패"])) },
+                percent => h2.bad { (say!(language, "✕ {percent} % of requests fail now", "✕ 현재 요청의 {percent}% 실패")) },
             }
-            @for (version, count) in recent.answered.iter().filter(|(version, _)| !version.is_empty()) {
+            @for version in versions.into_iter().filter(|version| !version.is_empty()) {
+                @let count = recent.answered.get(version.as_str()).unwrap_or(&0);
                 span.version.(colour(version)) { (version) " " ((count * 100 + all / 2) / all) " %" }
             }
-            span.total.bad[failed > 0] {
-                (say!(language, "last minute: {failed} of {sent} failed", "최근 1분: {sent}개 중 {failed}개 실패"))
+            @let last = load.periods.iter().rfind(|period| period.failed > 0).map(|period| reasons(period, language));
+            span.total.bad[failed > 0] tabindex=[last.as_ref().map(|_| 0)] data-tip=[last] {
+                (say!(language, "whole minute: {failed} of {sent} failed", "최근 1분 합계: {sent}개 중 {failed}개 실패"))
             }
         }
     }

@@ -17,7 +17,7 @@ use crate::users::RATE;
 /// The name of all apiservers together, as an end of a line.
 pub const STORE: &str = "apiservers";
 /// How many services are drawn, and up to how many nodes each has its line.
-const SERVICES: usize = 12;
+const SERVICES: usize = 5;
 const NODES: usize = 6;
 
 /// Returns the services that lead to pods.
@@ -53,7 +53,7 @@ pub fn front(scene: &Scene<'_>) -> Region {
                 @let pods = behind(service, scene.picture).count();
                 button.service.empty[pods == 0] id=(id(service)) data-thing=(id(service)) {
                     b { (place(&service.namespace, &service.name)) }
-                    span { (say!(scene.language, "service · {pods} ready", "서비스 · 파드 {pods}개")) }
+                    span { (say!(scene.language, "service · {pods} ready", "서비스 · {pods}개 준비됨")) }
                 }
             }
             @let more = all.count();

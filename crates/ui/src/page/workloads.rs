@@ -6,7 +6,7 @@ use maud::{Markup, html};
 
 use super::pods::{bar, colour};
 use super::region::Region;
-use super::{Scene, place};
+use super::{Scene, Seat, place};
 use crate::language::say;
 use crate::picture::{App, Counts, PodState};
 use crate::sentence::{Sentence, Tone};
@@ -52,7 +52,7 @@ pub fn said(sentence: &Sentence<'_>, scene: &Scene<'_>) -> Markup {
         @if let Some(remedy) = sentence.remedy() {
             p.remedy { b { (scene.text(["To mend it: ", "해결 방법: "])) } span lang="en" { (remedy) } }
         }
-        @if let Some(answer) = sentence.answer { p.why lang="en" { "It " (answer.says) "." } }
+        @if let Some(reason) = sentence.reason().filter(|_| scene.seat == Seat::Driver) { p.why lang="en" { "It " (reason) "." } }
     }
 }
 
@@ -69,7 +69,8 @@ fn versions(app: &App<'_>, scene: &Scene<'_>) -> Markup {
         (bar(&Counts::of(app.pods.iter().copied()), app.desired.try_into().unwrap_or(0)))
         p.versions {
             @for (version, (good, all)) in ready {
-                span.version.(colour(version)) { (version) " " (say!(scene.language, "{good}/{all} ready", "{good}/{all} 준비됨")) }
+                span.version.(colour(version)) { (version) ": " (say!(scene.language, "{good} ready", "{good}개 준비됨"))
+                    @if all > good { @let rest = all - good; (say!(scene.language, ", {rest} not", ", {rest}개 준비 안 됨")) } }
             }
             @if let Some((least, most)) = limits {
                 span.soft { (say!(scene.language, "keeps {least} to {most} pods", "파드 {least}~{most}개 유지")) }
@@ -84,7 +85,7 @@ mod tests {
     use serde_json::json;
     use squall_api::batch::v1::{CronJob, Job};
 
-    use super::super::{Audience, Moment, Seat};
+    use super::super::{Audience, Moment};
     use super::*;
     use crate::language::Language;
     use crate::picture::Picture;

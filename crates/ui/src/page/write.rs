@@ -34,10 +34,10 @@ fn had_been_shown(unseen: &[Arc<Change>], scene: &Scene<'_>) -> Markup {
     html! {
         @if unseen.is_empty() {
             p.soft { (scene.text(["Its author had been shown every earlier change of pods, workloads and nodes.",
-                "작성자는 파드, 워크로드, 노드의 이전 변경을 모두 본 상태였습니다."])) }
+                "변경 주체는 파드, 워크로드, 노드의 이전 변경을 모두 본 상태였습니다."])) }
         } @else {
             p { (say!(scene.language, "Its author decided without {count} earlier changes, which it had not been shown yet:",
-                "작성자는 아직 전달받지 못한 이전 변경 {count}개를 모른 채 결정했습니다:")) }
+                "변경 주체는 아직 전달받지 못한 이전 변경 {count}개를 모른 채 결정했습니다:")) }
             (listed(unseen.iter().rev().map(|change| format!("{} {}, {}", change.revision, change.key, writer(&change.author))), scene))
         }
     }

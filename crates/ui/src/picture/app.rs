@@ -64,6 +64,12 @@ fn count(pods: &[&Pod], is_counted: impl Fn(&Pod) -> bool) -> i32 {
     pods.iter().filter(|pod| is_counted(pod)).count().try_into().unwrap_or(i32::MAX)
 }
 
+/// A status stays as it is while no controller runs: without its pods, nothing is complete.
+fn by_pods(stage: Stage, pods: &[&Pod], desired: i32) -> Stage {
+    let is_short = count(pods, |pod| pod.state == PodState::Ready) < desired;
+    if stage == Stage::Complete && is_short { Stage::InProgress } else { stage }
+}
+
 impl<'a> App<'a> {
     fn of_deployment(key: &'a str, one: &'a Deployment, newest: &str, pods: Vec<&'a Pod>) -> Self {
         Self {
@@ -74,7 +80,7 @@ impl<'a> App<'a> {
             uid: &one.uid,
             container: &one.container,
             image: &one.image,
-            stage: one.stage(),
+            stage: by_pods(one.stage(), &pods, one.limits.desired),
             desired: one.limits.desired,
             done: count(&pods, |pod| pod.owner == newest && pod.state == PodState::Ready),
             is_rolling: pods.iter().any(|pod| pod.owner != newest && pod.state != PodState::Ended),
@@ -95,7 +101,7 @@ impl<'a> App<'a> {
             }
             _ => (ready, false),
         };
-        let by_pods = if set.desired.is_none() || ready == desired { Stage::Complete } else { Stage::InProgress };
+        let stage = set.stage.unwrap_or(Stage::Complete);
         Self {
             key,
             kind: set.kind,
@@ -104,7 +110,7 @@ impl<'a> App<'a> {
             uid: &set.uid,
             container: &set.container,
             image: &set.image,
-            stage: set.stage.unwrap_or(by_pods),
+            stage: if set.kind == "Job" { stage } else { by_pods(stage, &pods, desired) },
             desired,
             done,
             is_rolling,
