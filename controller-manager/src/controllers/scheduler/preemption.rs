@@ -286,6 +286,12 @@ mod tests {
         }
     }
 
+    #[test]
+    fn a_pod_that_ends_already_is_not_ended_again() {
+        let pods = vec![ending("old", "a"), plain_one("new", "", "4", 9)];
+        assert_eq!(outcome(plain(&["a"]), pods, Vec::new()), (Vec::new(), Some("a".to_owned()), 0));
+    }
+
     /// Kubernetes 54501: others took the place that a pod had waited for.
     #[test]
     fn nobody_takes_the_place_that_is_made_for_a_pod() {

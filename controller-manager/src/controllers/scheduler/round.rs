@@ -122,7 +122,8 @@ impl<'a> Round<'a> {
             return None;
         };
         let node = self.rooms.get(victims.place)?.name();
-        for victim in victims.pods {
+        // Kubernetes: one that is being deleted already only has to be waited for.
+        for victim in victims.pods.into_iter().filter(|victim| victim.metadata.deletion_timestamp.is_none()) {
             if self.ended.insert(&victim.metadata.uid) {
                 self.evictions.push(preemption::end(victim, pod, node, now));
             }
