@@ -352,7 +352,7 @@ pub struct ProcessorTime {
     /// The time that they waited.
     #[serde(with = "squall_api::duration")]
     pub waited: Duration,
-    /// The time of all processors of the machine.
+    /// The time of all processors of the machine, but for that in which they are known to have been idle.
     #[serde(with = "squall_api::duration")]
     pub available: Duration,
 }

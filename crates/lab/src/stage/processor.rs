@@ -42,15 +42,28 @@ impl Meter {
 async fn times(stage: Arc<Stage>, stopping: CancellationToken) -> Vec<ProcessorTime> {
     let mut times = Vec::new();
     let processors = available_parallelism().map_or(1, |count| u32::try_from(count.get()).unwrap_or(u32::MAX));
-    let (mut from, mut before) = (stage.now(), threads(&stage).await);
+    let idle = || idle(&std::fs::read_to_string("/proc/stat").ok()?, processors);
+    let (mut from, mut before, mut idle_before) = (stage.now(), threads(&stage).await, idle());
     while stopping.run_until_cancelled(tokio::time::sleep(LOOK)).await.is_some() {
-        let (to, now) = (stage.now(), threads(&stage).await);
+        let (to, now, idle_now) = (stage.now(), threads(&stage).await, idle());
         let (ran, waited) = since(&before, &now);
-        let available = to.saturating_sub(from).saturating_mul(processors);
+        // Nobody has taken from the lab the time in which a processor had nothing to do.
+        let unused = idle_now.zip(idle_before).map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
+        let available = to.saturating_sub(from).saturating_mul(processors).saturating_sub(unused).max(ran);
         times.push(ProcessorTime { from, to, ran, waited, available });
-        (from, before) = (to, now);
+        (from, before, idle_before) = (to, now, idle_now);
     }
     times
+}
+
+/// Returns for how long the processors have had nothing to do, by the kernel's statistics. `None` if the lab may not use
+/// them all: the others say nothing about its own.
+fn idle(statistics: &str, processors: u32) -> Option<Duration> {
+    let mut lines = statistics.lines().filter(|line| line.starts_with("cpu"));
+    // The sum comes first, in hundredths of a second: idle, and waiting for a disk, are its fourth and fifth.
+    let times = lines.next()?.split_whitespace().skip(4).take(2);
+    let hundredths: u64 = times.map(|time| time.parse::<u64>().ok()).sum::<Option<_>>()?;
+    (u32::try_from(lines.count()) == Ok(processors)).then(|| Duration::from_millis(hundredths.saturating_mul(10)))
 }
 
 /// The threads of this process, which has the clients, and of every member.
@@ -73,6 +86,12 @@ fn since(before: &Threads, now: &Threads) -> (Duration, Duration) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn idle_time_counts_only_on_a_machine_that_the_lab_has_whole() {
+        let statistics = "cpu  9 9 9 150 20 9 9\ncpu0 5 5 5 70 10 5 5\ncpu1 4 4 4 80 10 4 4\nintr 7";
+        assert_eq!([2, 1].map(|own| idle(statistics, own)), [Some(Duration::from_millis(1_700)), None]);
+    }
 
     #[test]
     fn only_what_is_new_counts() {
