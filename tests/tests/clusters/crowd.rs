@@ -32,7 +32,8 @@ async fn a_node_among_many_ends_returns_and_is_cut_off_alone() {
     let of_node = "get pods --field-selector spec.nodeName=node-7 -o jsonpath={.items[0].status.podIP}";
     let address = ctl.succeed(of_node).await.unwrap().stdout;
     let answers = || async { tokio::net::TcpStream::connect(format!("{address}:8080")).await.is_ok() };
-    assert!(answers().await);
+    // Without a probe, it counts as ready before it listens.
+    wait_for("the pod to listen", || async { holds(answers().await, "it does not answer") }).await.unwrap();
 
     let killed = ctl.succeed("cluster kill node-7").await.unwrap().stdout;
     assert_eq!(killed, "runtime-7 killed\nkubelet-7 killed\n");
