@@ -12,7 +12,6 @@ use squall_why::Answer;
 use tokio::sync::{Notify, watch};
 use tokio::time::sleep;
 
-use crate::lesson::{Course, Phase};
 use crate::users::Period;
 
 /// The time between two looks at the members while something happens, and otherwise.
@@ -92,6 +91,30 @@ pub struct Command {
     pub output: String,
     /// Its exit code; `None` while it runs.
     pub code: Option<i32>,
+}
+
+/// A lesson.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Course {
+    /// Chapter 9: an update that a client drives, and one that is declared.
+    #[default]
+    Chapter,
+    /// The reader's own manifests under `squall test`.
+    Manifests,
+}
+
+/// What a step of a lesson waits for.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Phase {
+    /// For the reader.
+    #[default]
+    Reading,
+    /// For the cluster: the button was pressed.
+    Doing,
+    /// For the reader, since the cluster is not as the text says any more.
+    Astray,
+    /// For the cluster: the earlier steps are done again.
+    SettingUp,
 }
 
 /// Requests that users send to a service.

@@ -17,9 +17,9 @@ use tokio::sync::{Mutex, Notify, mpsc, oneshot, watch};
 use crate::act::{Act, Lesson, command};
 use crate::film::Film;
 use crate::history::History;
-use crate::lesson::{self, CLEAN_UP, Course, Deed, Phase, Progress, SAMPLE, UPDATE};
+use crate::lesson::{self, CLEAN_UP, Deed, Progress, SAMPLE, UPDATE};
 use crate::marks::What;
-use crate::surroundings::{Answers, Command, Load, Surroundings};
+use crate::surroundings::{Answers, Command, Course, Load, Phase, Surroundings};
 use crate::users::{Backends, Users};
 
 use commands::Commands;

@@ -8,20 +8,10 @@ mod manifests;
 
 use crate::language::Text;
 use crate::picture::Picture;
-use crate::surroundings::{Command, Surroundings};
+use crate::surroundings::{Command, Course, Phase, Surroundings};
 
 pub use chapter::{CLEAN_UP, UPDATE, files, obstacle};
 pub use manifests::{SAMPLE, test};
-
-/// A lesson.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Course {
-    /// Chapter 9: an update that a client drives, and one that is declared.
-    #[default]
-    Chapter,
-    /// The reader's own manifests under `squall test`.
-    Manifests,
-}
 
 impl Course {
     /// Returns its steps. The last one has nothing to do.
@@ -60,20 +50,6 @@ pub enum Deed {
     Fault(&'static str),
     /// It heals all faults.
     Heal,
-}
-
-/// What a step waits for.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Phase {
-    /// For the reader.
-    #[default]
-    Reading,
-    /// For the cluster: the button was pressed.
-    Doing,
-    /// For the reader, since the cluster is not as the text says any more.
-    Astray,
-    /// For the cluster: the earlier steps are done again.
-    SettingUp,
 }
 
 /// How far a lesson is.

@@ -5,7 +5,8 @@ use maud::{Markup, html};
 use super::Scene;
 use super::console::of_command;
 use super::region::Region;
-use crate::lesson::{Course, Deed, Phase, Step};
+use crate::lesson::{Deed, Step};
+use crate::surroundings::{Course, Phase};
 
 /// The lesson, or the buttons that begin one.
 pub fn region(scene: &Scene<'_>) -> Region {
