@@ -69,7 +69,7 @@ pub struct Form {
     kill: Option<u64>,
     load: Option<String>,
     lesson: Option<Lesson>,
-    /// What the user has typed into a field: the end of a command's last word, or a path for a lesson.
+    /// The text of an input field: the end of a command's last word, or a path for a lesson.
     word: Option<String>,
 }
 

@@ -1,4 +1,4 @@
-//! What is worth a mark on a time axis: rollouts, faults, takeovers, failures.
+//! Marks on a time axis show rollouts, faults, takeovers and failures.
 
 use std::collections::VecDeque;
 
@@ -21,7 +21,7 @@ pub struct Mark {
     pub what: What,
 }
 
-/// What happened.
+/// The event that a mark stands for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum What {
     /// A workload began to roll out a version.

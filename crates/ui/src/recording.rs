@@ -49,7 +49,7 @@ pub fn record(film: &Film, history: &Mutex<History>, language: Language) -> Stri
     document(audience, Delivery::File { inside: &inside, policy: POLICY }).into_string()
 }
 
-/// Returns the times of the frames: the end of each step in which something changed. Of a long film it returns every
+/// Returns the times of the frames: the end of each step in which something changed. For a long film it returns every
 /// second or third one, and always the last.
 fn sampled(mut times: Vec<i64>) -> Vec<i64> {
     times.iter_mut().for_each(|time| *time += STEP - 1 - time.rem_euclid(STEP));

@@ -1,6 +1,6 @@
 //! One sentence about a workload that is true at its moment: "stuck: config map settings is missing".
 //!
-//! What the pods show comes first. `why` is asked about a workload only when it stands still, and its answer is used only
+//! The pods' states come first. `why` is asked about a workload only when it stands still, and its answer is used only
 //! as long as the workload is as it was then.
 
 use std::collections::BTreeMap;

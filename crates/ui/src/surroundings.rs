@@ -103,7 +103,7 @@ pub enum Course {
     Manifests,
 }
 
-/// What a step of a lesson waits for.
+/// A step of a lesson waits for the reader or for the cluster.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Phase {
     /// For the reader.

@@ -30,7 +30,7 @@ const LOOK: Duration = Duration::from_millis(250);
 /// Something to do, and where its outcome goes: a receipt, or an error.
 pub type ActRequest = (Act, oneshot::Sender<Result<String, String>>);
 
-/// What the hands see, and where they note what happens.
+/// The hands read the cluster's state from these, and record events in them.
 pub struct Senses<'a> {
     pub film: &'a Film,
     pub history: &'a parking_lot::Mutex<History>,

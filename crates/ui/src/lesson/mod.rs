@@ -29,13 +29,13 @@ pub struct Step {
     /// Whether the cluster is as the text says.
     pub holds: fn(&Picture, &Surroundings) -> bool,
     pub title: Text,
-    /// What is to be seen, and why the next thing is done.
+    /// It describes the state, and gives the reason for the next deed.
     pub text: Text,
     /// The words on its button, and what it does.
     pub button: Option<(Text, Deed)>,
 }
 
-/// What a step's button does.
+/// The action of a step's button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deed {
     /// It runs a command.

@@ -43,7 +43,7 @@ pub enum Seat {
     Watcher,
 }
 
-/// Who looks.
+/// The language and the rights of a browser.
 #[derive(Debug, Clone, Copy)]
 pub struct Audience {
     pub language: Language,

@@ -92,7 +92,7 @@ pub fn bar(counts: &Counts, room: usize) -> Markup {
     }
 }
 
-/// What the shapes of pods mean.
+/// Explains the shapes of pods.
 pub fn legend(language: Language) -> Markup {
     html! {
         p.legend {

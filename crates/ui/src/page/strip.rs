@@ -120,7 +120,7 @@ fn chart(periods: &VecDeque<Period>, marks: &[Mark], language: Language) -> Mark
     }
 }
 
-/// What the users of a period saw, and what was going on.
+/// Describes the failures of a period, and the state of the pods at that time.
 fn reasons(period: &Period, language: Language) -> String {
     let (time, failed, sent) = (clock(period.start), period.failed, period.sent);
     let first =
