@@ -1,24 +1,23 @@
 //! Starts three etcd members on loopback with etcd's defaults, and a client that uses the leader.
 
-use std::path::Path;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use squall_cluster::Usage;
+use pb::kv_client::KvClient;
+use pb::maintenance_client::MaintenanceClient;
+use squall_cluster::{Authority, Subject, Usage};
 use squall_lab::bench::load::{self, Figures, Load};
 use tokio::process::{Child, Command};
-use tonic::transport::{Channel, Endpoint};
+use tonic::transport::{Certificate, Channel, ClientTlsConfig, Endpoint, Identity};
 
 // Not `expect`: the lints that the generated code violates change from version to version.
 #[allow(unused_qualifications, clippy::all, clippy::allow_attributes, missing_docs, reason = "generated code")]
 mod pb {
     tonic::include_proto!("etcdserverpb");
 }
-
-use crate::certificates::Certificates;
-use pb::kv_client::KvClient;
-use pb::maintenance_client::MaintenanceClient;
 
 const MEMBERS: u16 = 3;
 const FIRST_PORT: u16 = 23790;
@@ -159,5 +158,42 @@ impl load::Client for Asking {
             anyhow::ensure!(reply.into_inner().kvs.len() == 1, "the key does not exist");
         }
         Ok(())
+    }
+}
+
+/// A CA, and one certificate that all members and clients share.
+pub struct Certificates {
+    folder: PathBuf,
+    ca: String,
+    certificate: String,
+    key: String,
+}
+
+impl Certificates {
+    /// Creates them in a folder.
+    pub fn create(folder: &Path) -> anyhow::Result<Self> {
+        let authority = Authority::create(folder)?;
+        let addresses = ["127.0.0.1".to_owned()];
+        let subject = Subject { user: "etcd", group: "etcd", addresses: &addresses, server_name: None };
+        authority.issue_to(folder, "etcd", &subject)?;
+        let read = |name: &str| fs::read_to_string(folder.join(name));
+        let (ca, certificate, key) = (read("ca.crt")?, read("etcd.crt")?, read("etcd.key")?);
+        Ok(Self { folder: folder.to_owned(), ca, certificate, key })
+    }
+
+    /// Returns etcd's flags for its clients and its peers.
+    pub fn flags(&self) -> Vec<String> {
+        let of = |prefix: &str| {
+            [("cert-file", "etcd.crt"), ("key-file", "etcd.key"), ("trusted-ca-file", "ca.crt")]
+                .map(|(flag, file)| format!("--{prefix}{flag}={}", self.folder.join(file).display()))
+        };
+        let asked = ["--client-cert-auth", "--peer-client-cert-auth"].map(str::to_owned);
+        of("").into_iter().chain(of("peer-")).chain(asked).collect()
+    }
+
+    /// Returns the configuration of a client.
+    pub fn of_client(&self) -> ClientTlsConfig {
+        let identity = Identity::from_pem(&self.certificate, &self.key);
+        ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&self.ca)).identity(identity)
     }
 }

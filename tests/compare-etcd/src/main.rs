@@ -7,7 +7,6 @@
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool that is run by hand prints its figures")]
 
-mod certificates;
 mod etcd;
 
 use std::path::PathBuf;

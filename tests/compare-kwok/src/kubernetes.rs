@@ -12,8 +12,8 @@ use squall_cluster::{Authority, Subject};
 use tempfile::TempDir;
 use tokio::process::{Child, Command};
 
-use crate::kubectl::Kubectl;
 use crate::processes::Processes;
+use crate::programs::Kubectl;
 use crate::programs::{self, Ports};
 
 /// How often something is asked before it counts as failed: for two minutes.

@@ -6,7 +6,6 @@
 
 #![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool that is run by hand prints its figures")]
 
-mod kubectl;
 mod kubernetes;
 mod processes;
 mod programs;
@@ -19,9 +18,9 @@ use squall_cluster::Options;
 use squall_lab::bench::Raised;
 use squall_lab::bench::load::median;
 
-use kubectl::Kubectl;
 use kubernetes::Kubernetes;
 use processes::Processes;
+use programs::Kubectl;
 
 /// Compare Squall with Kubernetes and KWOK.
 #[derive(Debug, Parser)]

@@ -3,11 +3,9 @@
 //! `./check`.
 
 mod definitions;
-mod files;
+mod inputs;
 mod objects;
 mod patches;
-mod requests;
-mod texts;
 
 pub use patches::stored;
 
@@ -31,17 +29,17 @@ pub const ALL: &[Decoder] = &[
     Decoder { name: "apply", feed: patches::apply },
     Decoder { name: "schemas", feed: definitions::schemas },
     Decoder { name: "expressions", feed: definitions::expressions },
-    Decoder { name: "conversions", feed: requests::conversions },
-    Decoder { name: "selectors", feed: texts::selectors },
-    Decoder { name: "quantities", feed: texts::quantities },
-    Decoder { name: "messages", feed: requests::messages },
-    Decoder { name: "urls", feed: requests::urls },
-    Decoder { name: "headers", feed: requests::headers },
-    Decoder { name: "spdy", feed: requests::spdy },
-    Decoder { name: "raft", feed: requests::raft },
-    Decoder { name: "log", feed: files::log },
-    Decoder { name: "snapshot", feed: files::snapshot },
-    Decoder { name: "scenario", feed: files::scenario },
+    Decoder { name: "conversions", feed: inputs::conversions },
+    Decoder { name: "selectors", feed: inputs::selectors },
+    Decoder { name: "quantities", feed: inputs::quantities },
+    Decoder { name: "messages", feed: inputs::messages },
+    Decoder { name: "urls", feed: inputs::urls },
+    Decoder { name: "headers", feed: inputs::headers },
+    Decoder { name: "spdy", feed: inputs::spdy },
+    Decoder { name: "raft", feed: inputs::raft },
+    Decoder { name: "log", feed: inputs::log },
+    Decoder { name: "snapshot", feed: inputs::snapshot },
+    Decoder { name: "scenario", feed: inputs::scenario },
 ];
 
 /// Feeds the decoder of this name. Panics if there is none.

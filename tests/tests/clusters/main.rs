@@ -13,5 +13,4 @@ mod resources;
 mod resumed_watch;
 mod room;
 mod scaling;
-mod shared_address;
 mod snapshots;

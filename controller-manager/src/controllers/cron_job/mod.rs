@@ -1,14 +1,13 @@
 //! The CronJob controller: starts a Job at each time of a schedule.
 //!
-//! `plan` decides what to start, `status` notes what was started, `jobs` makes and names the Jobs, `history` deletes
-//! finished ones, and `schedules` knows when a schedule was changed.
+//! `plan` decides what to start and which finished Jobs to delete, `status` notes what was started, `jobs` makes and names
+//! the Jobs, and `schedules` knows when a schedule was changed.
 //!
 //! The time of a Job is read from the Job itself, never from memory: a controller that dies between creating a
 //! Job and noting it is followed by one that finds the Job.
 
 #[cfg(test)]
 mod every_start;
-mod history;
 mod jobs;
 mod plan;
 mod schedules;

@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use jiff::tz::{TimeZone, TimeZoneDatabase};
-use squall_api::batch::v1::{CronJob, CronJobStatus};
+use squall_api::batch::v1::{CronJob, CronJobStatus, Job};
 use squall_api::happening::EventType::{self, Normal, Warning};
 use squall_api::metav1::v1::Time;
 use squall_api::schedule::Schedule;
 use squall_process::Timing;
 use squall_process::faults::mutants::Mutant;
 
-use super::{Observed, history, jobs, status};
+use super::{Observed, jobs, status};
 use crate::runtime::{Action, Plan};
 
 /// From this number of missed starts on, a clock may be wrong.
@@ -32,7 +32,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     if status != cron_job.status {
         actions.push(Action::UpdateStatus(Box::new(CronJob { status, ..cron_job.clone() }.into())));
     }
-    actions.extend(history::forget(cron_job, &observed.jobs));
+    actions.extend(forget(cron_job, &observed.jobs));
     actions.append(&mut plan.actions);
     Plan { actions, ..plan }
 }
@@ -161,4 +161,22 @@ impl Look<'_> {
             failed: Some(jobs::happening(cron_job, Warning, "FailedCreate", "Error creating job: ".to_owned())),
         });
     }
+}
+
+/// Deletes the Jobs that were started first, of those that are beyond the limits.
+pub fn forget(cron_job: &CronJob, all: &[Job]) -> Vec<Action> {
+    let spec = &cron_job.spec;
+    let limits = [("Complete", spec.successful_jobs_history_limit), ("Failed", spec.failed_jobs_history_limit)];
+    let surplus = limits.into_iter().filter_map(|(end, limit)| Some(surplus(all, end, limit?))).flatten();
+    surplus.filter(|job| job.metadata.deletion_timestamp.is_none()).map(|job| jobs::delete(cron_job, job)).collect()
+}
+
+fn surplus<'a>(all: &'a [Job], end: &str, limit: i32) -> Vec<&'a Job> {
+    let mut finished: Vec<&Job> =
+        all.iter().filter(|job| jobs::finished(job).is_some_and(|condition| condition.r#type == end)).collect();
+    // Kubernetes: those that never started come last.
+    let started = |job: &Job| job.status.start_time.map_or(Timestamp::MAX, |time| time.timestamp());
+    finished.sort_by_key(|job| (started(job), job.metadata.name.clone()));
+    finished.truncate(finished.len().saturating_sub(usize::try_from(limit).unwrap_or(0)));
+    finished
 }

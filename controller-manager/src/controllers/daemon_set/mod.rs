@@ -11,7 +11,6 @@ mod place;
 mod plan;
 mod pod;
 mod rolling;
-mod status;
 mod survey;
 #[cfg(test)]
 mod traces;

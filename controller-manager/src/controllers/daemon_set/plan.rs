@@ -4,20 +4,21 @@ use std::collections::HashSet;
 use std::time::Duration;
 
 use jiff::Timestamp;
-use squall_api::apps::v1::ControllerRevision;
+use squall_api::apps::v1::{ControllerRevision, DaemonSet, DaemonSetStatus};
 use squall_api::controller_revision::REVISION_LABEL;
+use squall_api::counts::total;
 use squall_api::happening::{EventType, Happening, ObjectId};
 use squall_api::labels::Selector;
 use squall_process::Timing;
 use squall_process::faults::mutants::Mutant;
 
+use super::Observed;
 use super::fit::Fit;
-use super::place::{Changes, Health, Place};
+use super::place::{Changes, Daemon, Health, Place};
 use super::pod::Latest;
 use super::rolling::{Limits, roll};
 use super::survey::survey;
 use super::upkeep::upkeep;
-use super::{Observed, status};
 use crate::controllers::revisions::{self, Naming, Present, Snapshot};
 use crate::runtime::ownership::{claim, settle};
 use crate::runtime::{Action, Plan};
@@ -71,7 +72,7 @@ fn reconcile(
     });
 
     let mut actions = Vec::new();
-    let status = status::counted(set, &places, present.collisions);
+    let status = counted(set, &places, present.collisions);
     if status != set.status {
         let mut changed = set.clone();
         changed.status = status;
@@ -145,4 +146,26 @@ fn forget(observed: &Observed, revisions: &[ControllerRevision], present: &Contr
         revision.metadata.labels.get(REVISION_LABEL).is_some_and(|hash| used.contains(hash))
     };
     revisions::forget(&old, observed.set.spec.revision_history_limit, is_in_use)
+}
+
+/// Counts the nodes by their first pods. A node counts as updated when the earlier pod is gone.
+pub fn counted(set: &DaemonSet, places: &[Place], collisions: Option<i32>) -> DaemonSetStatus {
+    let number = |fit: &dyn Fn(Fit) -> bool, pod: &dyn Fn(&Daemon) -> bool| {
+        total(places.iter().filter(|place| fit(place.fit)).map(|place| i32::from(place.pods.first().is_some_and(pod))))
+    };
+    let runs = |fit: Fit| fit == Fit::Runs;
+    let desired = total(places.iter().map(|place| i32::from(place.fit == Fit::Runs)));
+    let available = number(&runs, &|pod| pod.health == Health::Available);
+    DaemonSetStatus {
+        current_number_scheduled: number(&runs, &|_| true),
+        number_misscheduled: number(&|fit| matches!(fit, Fit::Keeps | Fit::Refuses), &|_| true),
+        desired_number_scheduled: desired,
+        number_ready: number(&runs, &|pod| pod.health > Health::Unready),
+        observed_generation: set.metadata.generation,
+        updated_number_scheduled: number(&runs, &|pod| pod.is_new),
+        number_available: available,
+        number_unavailable: desired.saturating_sub(available),
+        collision_count: collisions,
+        conditions: set.status.conditions.clone(),
+    }
 }

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use jiff::Timestamp;
-use squall_api::batch::v1::JobStatus;
+use squall_api::batch::v1::{JobStatus, SuccessPolicy};
 use squall_api::timing::left;
 use squall_process::Timing;
 
 use super::conditions::{FAILURE_TARGET, SUCCESS_CRITERIA_MET, holding};
 use super::failure_policy::{Effect, effect};
+use super::indexes::Indexes;
 use super::look::Look;
 use super::pods::Stage;
-use super::success_policy;
 
 /// The reasons for which a job fails.
 const FAILURES: [&str; 5] =
@@ -102,7 +102,7 @@ fn by_indexes(look: &Look<'_>) -> Option<Outcome> {
 
 fn by_success_policy(look: &Look<'_>) -> Option<Outcome> {
     let policy = look.job.spec.success_policy.as_ref().filter(|_| look.rules.is_indexed)?;
-    let rule = success_policy::met(policy, &look.succeeded_indexes, look.rules.end())?;
+    let rule = met(policy, &look.succeeded_indexes, look.rules.end())?;
     Some(Outcome::success("SuccessPolicy", &format!("Matched rules at index {rule}")))
 }
 
@@ -118,4 +118,49 @@ pub fn completion(look: &Look<'_>, active: usize) -> Option<Outcome> {
 pub fn time_left(look: &Look<'_>, started: Option<Timestamp>, timing: &Timing, now: Timestamp) -> Option<Duration> {
     let seconds = look.job.spec.active_deadline_seconds.filter(|_| !look.rules.is_suspended)?;
     Some(left(timing.seconds(seconds), started?, now))
+}
+
+/// Returns the place of the first rule that the succeeded indexes meet. `end` is the number of completions.
+pub fn met(policy: &SuccessPolicy, succeeded: &Indexes, end: usize) -> Option<usize> {
+    if succeeded.is_empty() {
+        return None;
+    }
+    policy.rules.iter().position(|rule| {
+        let is_enough = |found: usize| {
+            let count = rule.succeeded_count.and_then(|count| usize::try_from(count).ok());
+            count.is_some_and(|count| found >= count)
+        };
+        let Some(text) = &rule.succeeded_indexes else { return is_enough(succeeded.total()) };
+        let required = Indexes::parse(text, end);
+        let found = succeeded.common(&required);
+        !required.is_empty() && (found == required.total() || is_enough(found))
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_rule_needs_its_indexes_or_enough_of_them() {
+        let rules = json!({"rules": [
+            {"succeededIndexes": "0"},
+            {"succeededIndexes": "2-4", "succeededCount": 2},
+            {"succeededCount": 4},
+            {"succeededIndexes": "none"},
+        ]});
+        let policy: SuccessPolicy = serde_json::from_value(rules).unwrap();
+        for (succeeded, expected) in [
+            ("", None),
+            ("1", None),
+            ("2", None),
+            ("0", Some(0)),
+            ("2,4", Some(1)),
+            ("1,5-6", None),
+            ("1,5-7", Some(2)),
+        ] {
+            assert_eq!(met(&policy, &Indexes::parse(succeeded, 9), 9), expected, "{succeeded}");
+        }
+    }
 }

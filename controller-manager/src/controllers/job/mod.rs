@@ -18,7 +18,6 @@ mod parallelism;
 mod plan;
 mod pods;
 mod rules;
-mod success_policy;
 mod template;
 #[cfg(test)]
 mod traces;

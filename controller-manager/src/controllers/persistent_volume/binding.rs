@@ -7,9 +7,9 @@ use squall_api::Object;
 use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::kinds::OneKind;
 
-use super::annotations::{BIND_COMPLETED, BOUND_BY_CONTROLLER, YES};
 use super::matching::is_for;
 use super::volume::Volume;
+use super::words::{BIND_COMPLETED, BOUND_BY_CONTROLLER, YES};
 use crate::runtime::Action;
 
 /// Returns the next writes of a binding; none if it is complete. They write each object once, since the answer to a write

@@ -9,9 +9,9 @@ use squall_api::meta::parse_resource_version;
 use squall_api::metav1::v1::ObjectMeta;
 use squall_api::{Kind, Object};
 
-use super::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use super::class::{Class, class_of, default_class, has_class};
 use super::volume::Volume;
+use super::words::{BIND_COMPLETED, SELECTED_NODE};
 use super::{claims, pods, provision, volumes};
 use crate::runtime::{CachedKind, Caches, Key, ObjectChange};
 

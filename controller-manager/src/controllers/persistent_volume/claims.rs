@@ -7,12 +7,12 @@ use jiff::Timestamp;
 use squall_api::core::v1::{Node, PersistentVolumeClaim};
 use squall_api::happening::{Happening, ObjectId};
 
-use super::annotations::{BIND_COMPLETED, PROVISIONERS, SELECTED_NODE};
 use super::binding::{bind, enter};
 use super::class::{Class, NO_PROVISIONER, class_of, has_class};
-use super::events::{normal, warn};
 use super::matching::{Search, best, is_for, satisfies};
 use super::volume::Volume;
+use super::words::{BIND_COMPLETED, PROVISIONERS, SELECTED_NODE};
+use super::words::{normal, warn};
 use crate::runtime::{Action, Plan};
 
 /// How soon to look again if a cache may lag behind what was read from another one.

@@ -7,7 +7,7 @@ use squall_api::core::v1::{Node, NodeSelectorRequirement, NodeSelectorTerm, Pers
 use squall_api::kinds::KeptObject;
 use squall_api::{Kind, Object, node_affinity};
 
-use super::annotations;
+use super::words;
 
 /// The provisioner of a class whose volumes people make.
 pub const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
@@ -74,13 +74,13 @@ fn term(term: &Value) -> NodeSelectorTerm {
 
 /// Returns the name of a claim's class; empty if it wants none, or has none yet.
 pub fn class_of(claim: &PersistentVolumeClaim) -> &str {
-    let older = claim.metadata.annotations.get(annotations::CLASS);
+    let older = claim.metadata.annotations.get(words::CLASS);
     older.or(claim.spec.storage_class_name.as_ref()).map_or("", String::as_str)
 }
 
 /// Whether a claim says which class it wants, if only that it wants none.
 pub fn has_class(claim: &PersistentVolumeClaim) -> bool {
-    claim.spec.storage_class_name.is_some() || claim.metadata.annotations.contains_key(annotations::CLASS)
+    claim.spec.storage_class_name.is_some() || claim.metadata.annotations.contains_key(words::CLASS)
 }
 
 /// Returns the class of claims that name none: the newest, if several are marked so.

@@ -3,12 +3,10 @@
 //! `cached` collects what `claims`, `volumes` and `provision` decide by. The scheduler finds volumes in the same way
 //! (`matching`) and takes the first step of their binding (`binding`).
 
-pub mod annotations;
 pub mod binding;
 pub mod cached;
 mod claims;
 pub mod class;
-mod events;
 #[cfg(test)]
 mod every_binding;
 pub mod matching;
@@ -19,6 +17,7 @@ mod provisioner;
 mod traces;
 pub mod volume;
 mod volumes;
+pub mod words;
 #[cfg(test)]
 mod world;
 

@@ -9,12 +9,12 @@ use squall_api::happening::ObjectId;
 use squall_api::kinds::OneKind;
 use squall_api::{Object, names};
 
-use super::annotations::{PROVISIONED_BY, PROVISIONERS, SELECTED_NODE};
 use super::claims;
 use super::class::{Class, class_of};
-use super::events::{normal, warn};
 use super::matching::mode_of;
 use super::volume::Volume;
+use super::words::{PROVISIONED_BY, PROVISIONERS, SELECTED_NODE};
+use super::words::{normal, warn};
 use crate::runtime::{Action, Plan};
 
 const HOST: &str = "kubernetes.io/hostname";

@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use super::annotations::SELECTED_NODE;
 use super::class::Class;
+use super::words::SELECTED_NODE;
 use super::world::World;
 
 fn class(name: &str, provisioner: &str, is_delayed: bool) -> Class {

@@ -10,7 +10,7 @@ use squall_api::patch::Patch;
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_api::{Kind, Object, node_affinity};
 
-use super::annotations::{CLASS, PROVISIONED_BY};
+use super::words::{CLASS, PROVISIONED_BY};
 use crate::runtime::Action;
 
 /// A volume.

@@ -7,11 +7,11 @@ use serde_json::json;
 use squall_api::core::v1::PersistentVolumeClaim;
 use squall_api::happening::ObjectId;
 
-use super::annotations::BOUND_BY_CONTROLLER;
 use super::claims::SOON;
-use super::events::{normal, warn};
 use super::matching::mode_of;
 use super::volume::Volume;
+use super::words::BOUND_BY_CONTROLLER;
+use super::words::{normal, warn};
 use crate::runtime::{Action, Plan};
 
 /// A volume and its claim.

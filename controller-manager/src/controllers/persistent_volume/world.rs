@@ -9,9 +9,9 @@ use serde_json::{Value, json};
 use squall_api::Object;
 use squall_api::core::v1::{Node, PersistentVolumeClaim};
 
-use super::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use super::class::{Class, class_of};
 use super::volume::Volume;
+use super::words::{BIND_COMPLETED, SELECTED_NODE};
 use super::{claims, provision, volumes};
 use crate::runtime::Action;
 

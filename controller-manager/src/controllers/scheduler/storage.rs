@@ -7,13 +7,13 @@ use std::sync::Arc;
 use squall_api::core::v1::{Node, PersistentVolumeClaim, Pod};
 
 use super::room::Room;
-use crate::controllers::persistent_volume::annotations::{BIND_COMPLETED, SELECTED_NODE};
 use crate::controllers::persistent_volume::binding::reserved;
 use crate::controllers::persistent_volume::cached::{find_class, find_volume, kinds, open_volumes};
 use crate::controllers::persistent_volume::class::{Class, class_of};
 use crate::controllers::persistent_volume::matching::{Search, best, size_of};
 use crate::controllers::persistent_volume::pods;
 use crate::controllers::persistent_volume::volume::Volume;
+use crate::controllers::persistent_volume::words::{BIND_COMPLETED, SELECTED_NODE};
 use crate::runtime::{Action, CachedKind, Caches};
 
 const EXCLUSIVE: &str = "ReadWriteOncePod";

@@ -1,4 +1,8 @@
-//! The annotations by which the binder, the scheduler and the provisioner tell each other what they have done.
+//! The words of the binder, the scheduler and the provisioner: annotations for each other, and events for users.
+
+use squall_api::happening::{EventType, Happening, ObjectId};
+
+use crate::runtime::Action;
 
 /// The binding of a claim was complete once.
 pub const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
@@ -15,3 +19,13 @@ pub const PROVISIONERS: [&str; 2] =
 pub const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 /// The value of an annotation that only has to be there.
 pub const YES: &str = "yes";
+
+/// Says that something is as it should be.
+pub fn normal(object: ObjectId, reason: &'static str, message: impl Into<String>) -> Happening {
+    Happening { object, event_type: EventType::Normal, reason, message: message.into() }
+}
+
+/// Records a problem.
+pub fn warn(object: ObjectId, reason: &'static str, message: impl Into<String>) -> Action {
+    Action::Record(Happening { event_type: EventType::Warning, ..normal(object, reason, message) })
+}
