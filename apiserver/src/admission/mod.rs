@@ -27,4 +27,4 @@ pub use node::{
 pub use patch::{patch, patch_scale, read_patch};
 pub use quota::{charge, may_count, recount};
 pub use services::{Claim, Range, choose_addresses, claims};
-pub use update::{approve, finalize, missing_replicas, scale_of, set_scale, update, update_status};
+pub use update::{add_ephemeral, approve, finalize, missing_replicas, scale_of, set_scale, update, update_status};

@@ -195,7 +195,9 @@ pub fn reads_from(pod: &Pod, resource: &ResourceRef) -> bool {
         });
     }
     let is_secret = resource.kind == Kind::Secret;
-    let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
+    let ephemeral: Vec<_> =
+        pod.spec.ephemeral_containers.iter().map(squall_api::kinds::pod_spec::as_container).collect();
+    let containers = pod.spec.init_containers.iter().chain(&pod.spec.containers).chain(&ephemeral);
     let mut sources = containers.flat_map(|container| config_sources(pod, container));
     sources.any(|source| (source.is_secret, source.name) == (is_secret, resource.name.as_str()))
 }

@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use squall_api::autoscaling::v1::{Scale, ScaleSpec, ScaleStatus};
 use squall_api::core::v1::{Pod, PodCondition};
 use squall_api::field::{Errors, Path};
-use squall_api::kinds::{CustomObject, StatusUpdate, set_pod_condition};
+use squall_api::kinds::{CustomObject, StatusUpdate, pod_spec, set_pod_condition};
 use squall_api::labels::Selector;
 use squall_api::{Error, Object, meta};
 
@@ -84,6 +84,16 @@ pub fn finalize(new: Object, old: &Object) -> Result<Object, Error> {
         kept.spec.finalizers = new.spec.finalizers;
     }
     Ok(kept)
+}
+
+/// Returns the stored pod with the ephemeral containers of `new`.
+pub fn add_ephemeral(new: Object, old: &Object) -> Result<Object, Error> {
+    meta::validate_update(old.kind(), new.meta(), old.meta())?;
+    let (mut kept, mut errors) = (old.clone(), Errors::default());
+    if let (Object::Pod(kept), Object::Pod(new)) = (&mut kept, new) {
+        pod_spec::add_ephemeral(kept, new.spec.ephemeral_containers, &mut errors);
+    }
+    if errors.is_empty() { Ok(kept) } else { Err(Error::invalid(old.kind(), &old.meta().name, &errors)) }
 }
 
 /// Returns the scale of an object; `None` for kinds without one.

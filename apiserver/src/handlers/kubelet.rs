@@ -74,6 +74,9 @@ pub(super) fn container_of(pod: &Pod, named: &str) -> Result<String, Error> {
             }
         ))),
         (named, many) if many.iter().chain(&init).any(|known| known == named) => Ok(named.to_owned()),
+        (named, _) if pod.spec.ephemeral_containers.iter().any(|one| one.ephemeral_container_common.name == named) => {
+            Ok(named.to_owned())
+        }
         (named, _) => Err(Error::bad_request(format!("container {named} is not valid for pod {name}"))),
     }
 }

@@ -135,6 +135,7 @@ impl Handlers {
             Subresource::Whole
             | Subresource::Status
             | Subresource::Approval
+            | Subresource::EphemeralContainers
             | Subresource::Scale
             | Subresource::Finalize
             | Subresource::Log

@@ -215,7 +215,7 @@ impl Registry {
         Self::confirm(&state, &resource.served())?;
         let entry = state.get(&key).ok_or_else(|| Error::not_found(resource.kind, &resource.name))?;
         match &resource.subresource {
-            Subresource::Whole | Subresource::Status | Subresource::Approval => {
+            Subresource::Whole | Subresource::Status | Subresource::Approval | Subresource::EphemeralContainers => {
                 Ok(any(resource, &entry.value, entry.mod_revision))
             }
             Subresource::Scale => {

@@ -291,6 +291,7 @@ fn store_part(resource: &ResourceRef, verb: &str, new: Decoded, old: &Object) ->
         }
         Subresource::Status => admission::update_status(new, old),
         Subresource::Approval => admission::approve(new, old),
+        Subresource::EphemeralContainers => admission::add_ephemeral(new, old),
         Subresource::Finalize => admission::finalize(new, old),
         Subresource::Scale
         | Subresource::Binding

@@ -17,6 +17,8 @@ pub enum Subresource {
     Approval,
     /// The binding of a pod to a node.
     Binding,
+    /// The ephemeral containers of a pod.
+    EphemeralContainers,
     /// The eviction of a pod.
     Eviction,
     /// The finalizers of a namespace.
@@ -56,6 +58,7 @@ impl Subresource {
             (kind, "scale") if kind.has_part("scale") => Self::Scale,
             (kind, "approval") if kind.has_part("approval") => Self::Approval,
             (Kind::Pod, "binding") => Self::Binding,
+            (Kind::Pod, "ephemeralcontainers") => Self::EphemeralContainers,
             (Kind::Pod, "eviction") => Self::Eviction,
             (Kind::Pod, "log") => Self::Log,
             (Kind::Pod, "exec") => Self::Streams(Inlet::Command),
@@ -87,6 +90,7 @@ impl Subresource {
             Self::Scale => "scale",
             Self::Approval => "approval",
             Self::Binding => "binding",
+            Self::EphemeralContainers => "ephemeralcontainers",
             Self::Eviction => "eviction",
             Self::Finalize => "finalize",
             Self::Token => "token",

@@ -45,6 +45,7 @@ impl Kind {
             Self::Pod => vec![
                 of("attach", "PodAttachOptions", "", CONNECT),
                 of("binding", "Binding", "", &["create"]),
+                own("ephemeralcontainers", CHANGE),
                 of("eviction", "Eviction", "policy", &["create"]),
                 of("exec", "PodExecOptions", "", CONNECT),
                 own("log", &["get"]),
@@ -102,7 +103,7 @@ mod tests {
         assert_eq!(names(Kind::Deployment), ["scale", "status"]);
         assert_eq!(
             names(Kind::Pod),
-            ["attach", "binding", "eviction", "exec", "log", "portforward", "proxy", "status"]
+            ["attach", "binding", "ephemeralcontainers", "eviction", "exec", "log", "portforward", "proxy", "status"]
         );
         assert_eq!(names(Kind::Namespace), ["finalize", "status"]);
         assert!(names(Kind::ConfigMap).is_empty());

@@ -1,9 +1,13 @@
 //! The containers of a pod.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 
-use squall_proto::core::v1::{Container, ContainerResizePolicy, ContainerRestartRule, PodSpec};
+use prost::Message;
+use squall_proto::core::v1::{
+    Container, ContainerResizePolicy, ContainerRestartRule, EphemeralContainer, Pod, PodSpec,
+};
 
+use super::defaults::set_container_defaults;
 use super::{Context, environment, handlers, is_sidecar, mounts, ports, resources, security};
 use crate::field::{Errors, Path};
 use crate::names;
@@ -72,6 +76,68 @@ fn validate_init(spec: &PodSpec, context: &Context<'_>, path: &Path, errors: &mu
                 errors.invalid(&path, &policy.restart_policy, detail);
             }
         }
+    }
+}
+
+/// Returns an ephemeral container as any other. Their messages have the same fields.
+#[must_use]
+pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
+    Container::decode(ephemeral.ephemeral_container_common.encode_to_vec().as_slice()).unwrap_or_default()
+}
+
+/// Gives a pod these ephemeral containers, among which must be those that it has (Kubernetes:
+/// `ValidatePodEphemeralContainersUpdate`).
+pub fn add_ephemeral(pod: &mut Pod, mut wanted: Vec<EphemeralContainer>, errors: &mut Errors) {
+    let (spec, list) = (&pod.spec, Path::new("spec").child("ephemeralContainers"));
+    let context = Context::of(spec, Some(&pod.metadata), &Path::new("spec"), errors);
+    let others: HashSet<&String> = spec.init_containers.iter().chain(&spec.containers).map(|one| &one.name).collect();
+    let mut seen = HashSet::new();
+    for (index, ephemeral) in wanted.iter_mut().enumerate() {
+        let (path, mut container) = (list.index(index), as_container(ephemeral));
+        set_container_defaults(&mut container);
+        ephemeral.ephemeral_container_common =
+            Message::decode(container.encode_to_vec().as_slice()).unwrap_or_default();
+        validate_common(&container, &context, &path, errors);
+        forbid_in_ephemeral(&container, &path, errors);
+        let target = &ephemeral.target_container_name;
+        if !target.is_empty() && !others.contains(target) {
+            errors.not_found(&path.child("targetContainerName"), target);
+        }
+        if others.contains(&container.name) || !seen.insert(container.name.clone()) {
+            errors.duplicate(&path.child("name"), &container.name);
+        }
+    }
+    let by_name: HashMap<_, _> = wanted.iter().map(|one| (&one.ephemeral_container_common.name, one)).collect();
+    for old in &spec.ephemeral_containers {
+        let name = &old.ephemeral_container_common.name;
+        let done = by_name.get(name).map_or(Some("removed"), |new| (*new != old).then_some("changed"));
+        if let Some(done) = done {
+            errors.forbidden(&list, &format!("existing ephemeral containers {name:?} may not be {done}\n"));
+        }
+    }
+    if pod.spec.ephemeral_containers != wanted {
+        pod.spec.ephemeral_containers = wanted;
+        pod.metadata.generation = pod.metadata.generation.saturating_add(1);
+    }
+}
+
+fn forbid_in_ephemeral(container: &Container, path: &Path, errors: &mut Errors) {
+    let has_part =
+        container.volume_mounts.iter().any(|mount| !(mount.sub_path.is_empty() && mount.sub_path_expr.is_empty()));
+    let fields = [
+        ("ports", !container.ports.is_empty()),
+        ("resources", container.resources != Default::default()),
+        ("resizePolicy", !container.resize_policy.is_empty()),
+        ("restartPolicy", container.restart_policy.is_some()),
+        ("restartPolicyRules", !container.restart_policy_rules.is_empty()),
+        ("livenessProbe", container.liveness_probe.is_some()),
+        ("readinessProbe", container.readiness_probe.is_some()),
+        ("startupProbe", container.startup_probe.is_some()),
+        ("lifecycle", container.lifecycle.is_some()),
+        ("volumeMounts.subPath", has_part),
+    ];
+    for (field, _) in fields.into_iter().filter(|(_, is_set)| *is_set) {
+        errors.forbidden(&path.child(field), "cannot be set for an Ephemeral Container");
     }
 }
 

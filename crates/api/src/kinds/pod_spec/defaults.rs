@@ -55,7 +55,7 @@ fn default(field: &mut String, value: &str) {
     }
 }
 
-fn set_container_defaults(container: &mut Container) {
+pub(super) fn set_container_defaults(container: &mut Container) {
     default(&mut container.termination_message_path, "/dev/termination-log");
     default(&mut container.termination_message_policy, "File");
     let policy = default_pull_policy(&container.image);

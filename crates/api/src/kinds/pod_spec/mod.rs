@@ -34,6 +34,7 @@ use crate::field::{Errors, Path};
 
 pub use affinity::{merge_label_keys, validate_node_selector};
 pub use annotations::{APP_ARMOR, SECCOMP_CONTAINER, SECCOMP_POD, validate_annotations};
+pub use containers::{add_ephemeral, as_container};
 pub use defaults::{set_pod_defaults, set_spec_defaults};
 pub use ports::{validate_port, validate_port_number};
 pub use resources::container_name;
@@ -57,18 +58,25 @@ struct Context<'a> {
     host_users: bool,
 }
 
+impl<'a> Context<'a> {
+    /// Collects the parts of a spec, and validates its volumes.
+    fn of(spec: &'a PodSpec, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) -> Self {
+        Self {
+            volumes: volumes::validate(&spec.volumes, pod, &path.child("volumes"), errors),
+            claims: claims::names(&spec.resource_claims),
+            grace: spec.termination_grace_period_seconds,
+            restart_policy: &spec.restart_policy,
+            host_users: spec.host_users.unwrap_or(true),
+        }
+    }
+}
+
 /// Validates a spec. `pod` is the metadata of its pod, unless it belongs to a template.
 pub fn validate_spec(spec: &PodSpec, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) {
     if spec.termination_grace_period_seconds.is_none() {
         errors.required(&path.child("terminationGracePeriodSeconds"), "");
     }
-    let context = Context {
-        volumes: volumes::validate(&spec.volumes, pod, &path.child("volumes"), errors),
-        claims: claims::names(&spec.resource_claims),
-        grace: spec.termination_grace_period_seconds,
-        restart_policy: &spec.restart_policy,
-        host_users: spec.host_users.unwrap_or(true),
-    };
+    let context = Context::of(spec, pod, path, errors);
     claims::validate(&spec.resource_claims, &path.child("resourceClaims"), errors);
     containers::validate(spec, &context, path, errors);
     resources::validate_pod(spec, &context.claims, path, errors);
