@@ -1,9 +1,14 @@
 //! The environment of a container: its variables, and their values in its command. Pure functions.
 
 use std::collections::{BTreeMap, HashMap};
+use std::net::{Ipv4Addr, SocketAddrV4};
 
 use squall_api::core::v1::{Container, EnvVarSource, Pod, ResourceFieldSelector};
 use squall_api::quantity::{self, Milli};
+use squall_proto::resource::Quantity;
+
+/// Where a real program finds the cluster's name server.
+pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(169, 254, 1, 10), 53);
 
 /// The sources of a container's variables: the contents of config maps and secrets by their names, and services.
 #[derive(Debug, Clone, Default)]
@@ -34,6 +39,43 @@ pub fn whole_host_name(pod: &Pod) -> Option<String> {
     let host = if spec.hostname.is_empty() { &meta.name } else { &spec.hostname };
     let has_domain = !spec.subdomain.is_empty() && !spec.host_network;
     has_domain.then(|| format!("{host}.{}.{}.svc.cluster.local", spec.subdomain, meta.namespace))
+}
+
+/// Returns the text of a pod's `resolv.conf` (Kubernetes: `GetPodDNS`). A node has no name server but that of the cluster.
+#[must_use]
+pub fn resolver(pod: &Pod) -> String {
+    let (mut servers, mut searches, mut options) = (Vec::new(), Vec::new(), BTreeMap::new());
+    if pod.spec.dns_policy != "None" {
+        servers.push(NAME_SERVER.ip().to_string());
+    }
+    if matches!(
+        (pod.spec.dns_policy.as_str(), pod.spec.host_network),
+        ("ClusterFirst", false) | ("ClusterFirstWithHostNet", _)
+    ) {
+        let own = format!("{}.svc.cluster.local", pod.metadata.namespace);
+        searches.extend([own, "svc.cluster.local".to_owned(), "cluster.local".to_owned()]);
+        options.insert("ndots", "ndots:5".to_owned());
+    }
+    if let Some(config) = &pod.spec.dns_config {
+        servers.extend(config.nameservers.iter().cloned());
+        searches.extend(config.searches.iter().cloned());
+        for option in &config.options {
+            let text =
+                option.value.as_ref().map_or_else(|| option.name.clone(), |value| format!("{}:{value}", option.name));
+            options.insert(&option.name, text);
+        }
+    }
+    let line = |word: &str, values: &[String]| {
+        if values.is_empty() { String::new() } else { format!("{word} {}\n", values.join(" ")) }
+    };
+    let servers: String = servers.chunks(1).map(|server| line("nameserver", server)).collect();
+    [line("search", &searches), servers, line("options", &options.into_values().collect::<Vec<_>>())].concat()
+}
+
+/// Returns a quantity in whole units; `None` unless it is positive.
+#[must_use]
+pub fn whole(amount: &Quantity) -> Option<u64> {
+    u64::try_from(quantity::parse(amount)?.0 / 1_000).ok().filter(|units| *units > 0)
 }
 
 /// Returns the variables of a container, in their order. Later ones may refer to earlier ones.
@@ -193,6 +235,26 @@ mod tests {
         "p".clone_into(&mut pod.metadata.name);
         pod.metadata.labels.insert("app".to_owned(), "x".to_owned());
         variables(&pod, &container, contents, DOWNWARD)
+    }
+
+    #[test]
+    fn the_resolver_follows_the_policy_and_the_configuration() {
+        let usual =
+            "search shop.svc.cluster.local svc.cluster.local cluster.local\nnameserver 169.254.1.10\noptions ndots:5\n";
+        let own = r#""dnsConfig": {"nameservers": ["127.64.0.9"], "searches": ["a.b"], "options": [{"name": "ndots", "value": "1"}, {"name": "edns0"}]}"#;
+        let both = "search shop.svc.cluster.local svc.cluster.local cluster.local a.b\nnameserver 169.254.1.10\n\
+                    nameserver 127.64.0.9\noptions edns0 ndots:1\n";
+        for (policy, more, expected) in [
+            ("ClusterFirst", r#""hostNetwork": false"#, usual),
+            ("ClusterFirst", r#""hostNetwork": true"#, "nameserver 169.254.1.10\n"),
+            ("ClusterFirstWithHostNet", r#""hostNetwork": true"#, usual),
+            ("ClusterFirst", own, both),
+            ("None", own, "search a.b\nnameserver 127.64.0.9\noptions edns0 ndots:1\n"),
+        ] {
+            let text =
+                format!(r#"{{"metadata": {{"namespace": "shop"}}, "spec": {{"dnsPolicy": "{policy}", {more}}}}}"#);
+            assert_eq!(resolver(&serde_json::from_str(&text).unwrap()), expected, "{policy} {more}");
+        }
     }
 
     fn pairs(pairs: &[(&str, &str)]) -> Vec<(String, String)> {

@@ -4,6 +4,8 @@
 //! the `runtime` runs the containers and the service data plane. They communicate over a Unix socket, so that a kubelet
 //! can die while its pods keep serving.
 //!
+//! A runtime that runs real programs has a third process, their `keeper`.
+//!
 //! A `crowd` is many nodes in one process: the same kubelets and runtimes, with one connection for all of them.
 
 // This crate reads numbers from outside. Tests may count on their own.
@@ -13,6 +15,7 @@ pub mod agent;
 pub mod catalogue;
 pub mod crowd;
 mod environment;
+mod keeper;
 pub mod lifecycle;
 mod line;
 pub mod program;

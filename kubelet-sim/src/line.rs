@@ -36,9 +36,14 @@ impl Line {
         self.held.load(Ordering::Relaxed)
     }
 
+    /// Whether it is cut now.
+    pub fn is_cut(&self) -> bool {
+        *self.cuts.borrow() > 0
+    }
+
     /// Waits until the line carries.
     pub async fn open(&self) {
-        if *self.cuts.borrow() > 0 {
+        if self.is_cut() {
             self.held.fetch_add(1, Ordering::Relaxed);
             // The sender lives as long as this line.
             drop(self.cuts.subscribe().wait_for(|cuts| *cuts == 0).await);

@@ -1,7 +1,7 @@
 //! The program `kubelet-sim`: a kubelet, or the runtime beside it.
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use clap::{Parser, Subcommand};
@@ -10,6 +10,7 @@ use squall_process::flags::{KubeletFlags, ProcessFlags, RuntimeFlags};
 use crate::agent::run_agent;
 use crate::catalogue::Catalogue;
 use crate::crowd::run_crowd;
+use crate::keeper;
 use crate::runtime::run_runtime;
 
 /// A simulated node.
@@ -41,6 +42,12 @@ enum Role {
         /// Image catalogue in YAML
         file: PathBuf,
     },
+    /// Keep the real programs of the runtime at standard input
+    #[command(hide = true)]
+    Keeper,
+    /// Become one of them
+    #[command(hide = true)]
+    Enter,
 }
 
 /// Does what the command line says.
@@ -52,13 +59,15 @@ pub fn main() -> ExitCode {
             None => run_agent(agent, stopping),
         }),
         Role::Runtime { runtime, process } => squall_process::run(&process, |stopping| run_runtime(runtime, stopping)),
-        Role::CheckImages { file } => check_images(&file),
+        Role::CheckImages { file } => told(Catalogue::load(Some(&file)).map(drop)),
+        Role::Keeper => told(keeper::keep()),
+        Role::Enter => told(keeper::enter()),
     }
 }
 
-fn check_images(file: &Path) -> ExitCode {
-    match Catalogue::load(Some(file)) {
-        Ok(_) => ExitCode::SUCCESS,
+fn told(result: anyhow::Result<()>) -> ExitCode {
+    match result {
+        Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             // If writing fails, there is nowhere else to report it.
             drop(writeln!(std::io::stderr(), "{error:#}"));

@@ -144,7 +144,7 @@ impl Ctl {
 
 impl Output {
     /// Waits for a command's output.
-    pub(crate) async fn of(child: Child) -> anyhow::Result<Self> {
+    pub async fn of(child: Child) -> anyhow::Result<Self> {
         let ended = tokio::time::timeout(LIMIT, child.wait_with_output()).await;
         let output = ended.with_context(|| format!("the command timed out after {LIMIT:?}"))??;
         Ok(Self {

@@ -47,6 +47,12 @@ impl Kubectl {
         }
     }
 
+    /// The program.
+    #[must_use]
+    pub fn program(&self) -> &Path {
+        &self.program
+    }
+
     /// Returns a shell in which `kubectl` is this program.
     #[must_use]
     pub fn shell(&self, folder: &Path, kubeconfig: &Path) -> Shell {

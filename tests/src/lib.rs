@@ -11,14 +11,13 @@ pub mod page;
 pub mod processes;
 pub mod raw;
 mod rest;
-mod scratch;
 pub mod transcript;
 mod webhook;
 
 pub use ctl::{Ctl, Output};
 pub use lab::Lab;
+pub use processes::{Scratch, running};
 pub use rest::Rest;
-pub use scratch::{Scratch, running};
 pub use squall_checkers::traffic::{Tally, Traffic};
 pub use squall_client::wait_for;
 pub use webhook::Webhook;

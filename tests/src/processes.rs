@@ -1,13 +1,15 @@
-//! Finds processes by their working directory, to detect those that a launcher left behind.
+//! Finds processes by their working directory, to detect and to end those that a launcher or a test left behind.
 
+use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
 use rustix::process::{Pid, Resource, Rlimit, Signal, kill_process, prlimit};
+use serde_json::Value;
+use tempfile::TempDir;
 
-use crate::holds;
-use crate::wait_for;
+use crate::{Ctl, holds, wait_for};
 
 /// Returns the processes in a folder or below it, whether the folder exists or not.
 pub fn processes_in(folder: &Path) -> Vec<i32> {
@@ -58,4 +60,38 @@ fn parent(pid: i32) -> Option<String> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
     // The parent is the second field after the name, which ends with the last bracket.
     stat.rsplit(')').next()?.split_whitespace().nth(1).map(str::to_owned)
+}
+
+/// An empty folder. Processes that a failed test leaves running in it are killed.
+pub struct Scratch(TempDir);
+
+impl Scratch {
+    /// Creates the folder and returns it with `ctl` in it.
+    pub fn new() -> anyhow::Result<(Self, Ctl)> {
+        let folder = tempfile::tempdir()?;
+        let ctl = Ctl::in_folder(folder.path())?;
+        Ok((Self(folder), ctl))
+    }
+
+    /// Returns the folder's path.
+    pub fn path(&self) -> &Path {
+        self.0.path()
+    }
+}
+
+impl Drop for Scratch {
+    fn drop(&mut self) {
+        for pid in processes_in(self.path()).into_iter().filter_map(Pid::from_raw) {
+            // The process may have exited already.
+            let _ = kill_process(pid, Signal::KILL);
+        }
+    }
+}
+
+/// Returns the running members of a cluster and their process ids.
+pub async fn running(ctl: &Ctl) -> anyhow::Result<BTreeMap<String, i64>> {
+    let status = ctl.run("cluster status -o json").await?;
+    let status: Value = serde_json::from_str(&status.stdout)?;
+    let members = status["members"].as_array().context("its members")?.iter();
+    Ok(members.filter_map(|member| Some((member["name"].as_str()?.to_owned(), member["pid"].as_i64()?))).collect())
 }

@@ -83,6 +83,11 @@ impl Network {
         }
     }
 
+    /// Returns the index of the apiserver that has an address for itself.
+    pub fn apiserver_of(self, address: IpAddr) -> Option<usize> {
+        (0..usize::from(SHARED - 1)).find(|index| self.apiserver_ip(*index) == address)
+    }
+
     /// Returns the address range of services.
     pub fn services(self) -> String {
         format!("127.{}.0.0/20", self.0)

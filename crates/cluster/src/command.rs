@@ -12,11 +12,11 @@ use squall_process::flags::{
 use crate::addresses::PORT;
 use crate::folder::{Folder, HANDOVER, data, faults_socket, raft_id, runtime_socket};
 use crate::leaders::REMAINING;
-use crate::lifetime::Lifetime;
 use crate::links::End;
 use crate::member::{MemberName, Role};
 use crate::options::{Options, Suite};
 use crate::pki::TOKENS;
+use crate::process::Lifetime;
 use crate::programs::Programs;
 
 /// The file in a cluster's folder in which the nodes note lost connections.
@@ -155,12 +155,15 @@ fn crowd(folder: &Folder, member: MemberName) -> anyhow::Result<KubeletFlags> {
 }
 
 fn containers(folder: &Folder) -> ContainerFlags {
-    let Options { images, strict_images, retry_backends, losses, .. } = folder.options();
+    let Options { images, strict_images, retry_backends, losses, process_images, program_folder, .. } =
+        folder.options();
     ContainerFlags {
         images: images.clone(),
         strict_images: *strict_images,
         retry_backends: *retry_backends,
         losses: losses.then(|| LOSSES.into()),
+        process_images: *process_images,
+        program_folder: program_folder.clone(),
     }
 }
 

@@ -51,6 +51,8 @@ pub fn create(
     if let Some(taken) = PARTS.iter().chain(&FILES).map(|name| path.join(name)).find(|path| path.exists()) {
         bail!("{} already exists and belongs to no cluster; use another folder", taken.display());
     }
+    let options =
+        Options { program_folder: options.program_folder.or_else(|| std::env::current_dir().ok()), ..options };
     let folder = Folder::new(path, Description::new(reservation.network, options));
     reservation.give_to(folder.path())?;
     if let Err(error) = write_files(&folder, fill) {

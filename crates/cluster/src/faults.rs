@@ -71,7 +71,7 @@ impl Cluster {
     }
 
     /// Makes the proxy accept every connection that a member or a client of this cluster may open to an apiserver, and
-    /// the connections of apiservers and nodes to nodes.
+    /// the connections of apiservers and nodes to nodes, and of pods to apiservers.
     pub fn connect_links(&self, proxy: &Arc<Proxy>) -> anyhow::Result<()> {
         let clients = (0..CLIENTS).map(End::Client);
         let ends: Vec<End> = self.members().into_iter().map(End::Member).chain(clients).collect();
@@ -95,7 +95,10 @@ impl Cluster {
             if let Some(port) = from.port() {
                 let network = self.folder.description.network;
                 let node = move |index| End::Member(MemberName { role: Role::Kubelet, index });
-                let whose = move |address| network.node_of(address).map(node);
+                let apiserver = move |index| End::Member(MemberName { role: Role::Apiserver, index });
+                let whose = move |address| {
+                    network.node_of(address).map(node).or_else(|| network.apiserver_of(address).map(apiserver))
+                };
                 proxy.gateway(from, network.gateway(port), whose)?;
             }
         }

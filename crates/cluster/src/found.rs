@@ -13,7 +13,7 @@ use rustix::process::Signal;
 use squall_process::flags::{NAME, NODE, NODES, SOCKET};
 
 use crate::member::{CROWD, MemberName, Role};
-use crate::pause::wait_a_moment;
+use crate::process::wait_a_moment;
 use crate::process::{ProcessId, ProcessState};
 
 /// How long members may take to end before they are killed.

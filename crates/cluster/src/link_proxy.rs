@@ -10,8 +10,8 @@ use tokio::signal::unix::{SignalKind, signal};
 use tokio_util::sync::CancellationToken;
 
 use crate::cluster::Cluster;
-use crate::lifetime::Lifetime;
 use crate::links::Proxy;
+use crate::process::Lifetime;
 
 /// Carries the connections between members, and can delay or break them.
 #[derive(Debug, Parser)]

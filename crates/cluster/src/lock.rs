@@ -10,7 +10,7 @@ use anyhow::{Context, bail};
 use rustix::fs::{FlockOperation, flock};
 
 use crate::guard::open_lock;
-use crate::pause::wait_a_moment;
+use crate::process::wait_a_moment;
 use crate::programs::own_name;
 
 /// The lock file in a cluster's folder.

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use squall_process::flags::{Part, TimingProfile};
+use squall_process::flags::{Part, ProcessImages, TimingProfile};
 
 /// The members of a cluster, and how they run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +26,12 @@ pub struct Options {
     /// Whether an image that no catalogue has cannot be pulled.
     #[serde(default)]
     pub strict_images: bool,
+    /// How the programs of process images run.
+    #[serde(default)]
+    pub process_images: ProcessImages,
+    /// The folder that their relative paths begin in; `None` for the one in which the cluster is created.
+    #[serde(default)]
+    pub program_folder: Option<PathBuf>,
     /// Whether members reach each other over links that can be broken.
     #[serde(default)]
     pub links: bool,
@@ -99,6 +105,8 @@ impl Default for Options {
             timing: TimingProfile::Fast,
             images: None,
             strict_images: false,
+            process_images: ProcessImages::Auto,
+            program_folder: None,
             links: false,
             retry_backends: false,
             late_services: false,

@@ -20,6 +20,9 @@ const KEY: &str = "ca.key";
 pub const TOKENS: &str = "sa.key";
 /// How long certificates are valid, longer than any cluster lives.
 const YEARS: i64 = 10;
+/// The names by which programs in pods know the apiservers.
+const IN_PODS: [&str; 4] =
+    ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"];
 
 /// The CA of a cluster.
 pub struct Authority {
@@ -90,6 +93,9 @@ impl Authority {
             params.extended_key_usages.push(ExtendedKeyUsagePurpose::ServerAuth);
             if let Some(name) = subject.server_name {
                 params.subject_alt_names.push(SanType::DnsName(name.try_into()?));
+            }
+            for name in IN_PODS.iter().filter(|_| subject.server_name == Some(APISERVER)) {
+                params.subject_alt_names.push(SanType::DnsName((*name).try_into()?));
             }
             for address in subject.addresses {
                 params

@@ -1,4 +1,5 @@
-//! Identifies a process by its pid and start time: a pid alone may have been reused.
+//! The processes of members: how long they live, and how one is known by its pid and start time, since a pid alone may have
+//! been reused.
 
 use std::fs;
 use std::time::Duration;
@@ -111,6 +112,21 @@ fn look(pid: i32) -> Option<Seen> {
         threads: fields.get(17)?.parse().ok()?,
         started: fields.get(19)?.parse().ok()?,
     })
+}
+
+/// Pauses between polls for a condition without an event: the end of a process that is not a child, another's lock.
+pub fn wait_a_moment() {
+    #[expect(clippy::disallowed_methods, reason = "there is nothing to wait for but time")]
+    std::thread::sleep(Duration::from_millis(5));
+}
+
+/// Whether members outlive the process that starts them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Lifetime {
+    /// They end with it, however it ends.
+    Attached,
+    /// They keep running.
+    Detached,
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use rustix::fs::{FlockOperation, flock};
 use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network};
 use crate::description::Description;
 use crate::guard::{open_lock, own_temporary};
-use crate::pause::wait_a_moment;
+use crate::process::wait_a_moment;
 use crate::programs::own_name;
 
 /// The longest path that a network's file may name, in bytes.

@@ -14,7 +14,7 @@ use crate::files::{read_json, write_json};
 use crate::folder::Folder;
 use crate::found::{self, STOP_PATIENCE, is_in, working_in};
 use crate::member::{CROWD, MemberName, Role};
-use crate::pause::wait_a_moment;
+use crate::process::wait_a_moment;
 use crate::process::{ProcessId, ProcessState};
 
 /// Finds the processes of the members and sends signals to them, whichever launcher has started them.

@@ -12,9 +12,9 @@ use crate::cluster::Cluster;
 use crate::creation::{create, prepare};
 use crate::files::make_folder;
 use crate::folder::{Folder, raft_id};
-use crate::lifetime::Lifetime;
 use crate::member::{MemberName, Role};
 use crate::options::Options;
+use crate::process::Lifetime;
 use crate::programs::Programs;
 use crate::reservation::Reservation;
 

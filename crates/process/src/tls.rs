@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use crate::flags::TlsFlags;
-pub use crate::trust::Listed;
+pub use crate::trust::{Anybody, Listed};
 use anyhow::Context;
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
@@ -76,6 +76,15 @@ impl Client {
             None => config.with_no_client_auth(),
         };
         Ok(Self(TlsConnector::from(Arc::new(config))))
+    }
+
+    /// Trusts any server.
+    #[must_use]
+    pub fn credulous() -> Self {
+        let config = ClientConfig::builder();
+        let trust = Arc::new(Anybody(config.crypto_provider().clone()));
+        let config = config.dangerous().with_custom_certificate_verifier(trust).with_no_client_auth();
+        Self(TlsConnector::from(Arc::new(config)))
     }
 
     /// Secures a connection to a server that has this name in its certificate.

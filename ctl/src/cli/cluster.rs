@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
-use squall_cluster::{Part, TimingProfile};
+use squall_cluster::{Part, ProcessImages, TimingProfile};
 use squall_lab::help::{examples, examples_below};
 
 use super::lab::StatusOutput;
@@ -107,12 +107,15 @@ pub struct ShapeArgs {
     /// Parts to leave out, for programs of others that take their place
     #[arg(long, value_name = "PARTS", value_enum, value_delimiter = ',')]
     pub without: Vec<Part>,
-    /// File with simulated images, in addition to the built-in ones
+    /// File that describes images, in addition to the built-in ones
     #[arg(long, value_name = "FILE")]
     pub images: Option<PathBuf>,
     /// Pull no image that is in no catalogue. Without this, such an image is a small web server
     #[arg(long)]
     pub strict_images: bool,
+    /// How to run the programs of images such as process:./web [default: auto]
+    #[arg(long, value_name = "HOW", value_enum)]
+    pub process_images: Option<ProcessImages>,
 }
 
 #[derive(Debug, Args)]

@@ -358,4 +358,7 @@ pub enum Part {
     Status,
     /// Number of replicas
     Scale,
+    /// Ephemeral containers of a pod
+    #[value(name = "ephemeralcontainers")]
+    EphemeralContainers,
 }

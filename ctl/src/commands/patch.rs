@@ -54,6 +54,7 @@ async fn patch_one(
     let resource = match args.subresource {
         Some(Part::Status) => object.clone().part("status"),
         Some(Part::Scale) => object.clone().part("scale"),
+        Some(Part::EphemeralContainers) => object.clone().part("ephemeralcontainers"),
         None => object.clone(),
     };
     // As in kubectl, the server computes the result even for a client dry run.

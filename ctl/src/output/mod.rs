@@ -6,7 +6,6 @@ mod live;
 mod object;
 mod report;
 mod table;
-mod unwatched;
 
 use std::borrow::Cow;
 use std::io::{self, ErrorKind, Write};
@@ -15,9 +14,9 @@ use std::sync::OnceLock;
 pub use changes::Changes;
 pub use live::{Live, number};
 pub use object::{Format, ManagedFields, Shown, indented, json_of, list_of, named, print_objects};
+pub use report::unwatched;
 pub use report::{report, report_usage};
 pub use table::{Rows, print_cells, print_table, rows_as_text};
-pub use unwatched::unwatched;
 
 use crate::failure::Failure;
 

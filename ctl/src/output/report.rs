@@ -1,6 +1,12 @@
-//! The end of a command: its messages on standard error, and its exit code.
+//! The end of a command: its messages on standard error and its exit code, or that nobody reads its output any more.
 
+use std::future::pending;
 use std::process::ExitCode;
+use std::{io, thread};
+
+use rustix::event::{PollFd, PollFlags, poll};
+use rustix::io::Errno;
+use tokio::sync::oneshot;
 
 use super::{checked, line_error, text};
 use crate::failure::{Failure, MISUSED};
@@ -20,4 +26,35 @@ pub fn report_usage(error: &clap::Error) -> ExitCode {
     }
     line_error(rendered.trim_end());
     ExitCode::from(MISUSED)
+}
+
+/// Returns on Ctrl-C, and when the reader of standard output is gone: `squall get pods --watch | head -1`.
+pub async fn unwatched() {
+    tokio::select! {
+        _ = tokio::signal::ctrl_c() => {}
+        () = unread() => {}
+    }
+}
+
+async fn unread() {
+    let (sender, gone) = oneshot::channel();
+    // A separate thread ends with the process. The runtime would wait for one of its own threads.
+    thread::spawn(move || {
+        let output = io::stdout();
+        // Even without requested events, poll reports that the other end is closed. For a file it never returns.
+        let mut asked = [PollFd::new(&output, PollFlags::empty())];
+        let told = loop {
+            match poll(&mut asked, None) {
+                Err(Errno::INTR) => {}
+                told => break told,
+            }
+        };
+        if told.is_ok() {
+            // Without a receiver, the command has ended for another reason.
+            sender.send(()).ok();
+        }
+    });
+    if gone.await.is_err() {
+        pending::<()>().await;
+    }
 }

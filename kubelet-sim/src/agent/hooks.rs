@@ -3,17 +3,20 @@
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
+use anyhow::anyhow;
 use bytes::Bytes;
 use futures_util::stream;
-use http_body_util::Empty;
+use http_body_util::{BodyExt, Empty, Full, Limited};
 use hyper::Request;
-use hyper_util::rt::TokioIo;
-use squall_api::core::v1::{Container, ExecAction, HttpGetAction, LifecycleHandler, TcpSocketAction};
+use hyper_util::rt::{TokioExecutor, TokioIo};
+use prost::Message;
+use squall_api::core::v1::{Container, ExecAction, GrpcAction, HttpGetAction, LifecycleHandler, TcpSocketAction};
 use squall_api::intstr::IntOrString;
-use squall_process::{Timing, carried};
+use squall_process::{Timing, carried, tls};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
 use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::Status;
 
 use super::runtime_client::Runtime;
@@ -31,6 +34,8 @@ pub struct Target {
     pub pod_ip: String,
     pub runtime: Runtime,
     pub timing: Timing,
+    /// Whether it is a real program, which speaks TLS and gRPC if its pod says so.
+    pub is_real: bool,
 }
 
 impl Target {
@@ -89,12 +94,31 @@ impl Target {
     async fn request(&self, action: &HttpGetAction) -> Result<u16, Problem> {
         let address = self.address(&action.host, &action.port)?;
         let path = if action.path.starts_with('/') { action.path.clone() } else { format!("/{}", action.path) };
-        status_of(address, &path, action).await.map_err(Problem::Failed)
+        let is_secure = self.is_real && action.scheme == "HTTPS";
+        let asked = async {
+            let stream = carried::connect(address).await.map_err(|error| anyhow!("dial tcp {address}: {error}"))?;
+            if !is_secure {
+                return status_of(stream, address, &path, action).await;
+            }
+            let stream = tls::Client::credulous().secured(stream, &address.ip().to_string()).await?;
+            status_of(stream, address, &path, action).await
+        };
+        let scheme = if is_secure { "https" } else { "http" };
+        asked.await.map_err(|error| Problem::Failed(format!("Get \"{scheme}://{address}{path}\": {error}")))
     }
 
     /// Checks the health by gRPC. The simulated images speak only HTTP: a successful answer counts as serving.
-    pub async fn health(&self, port: i32) -> Result<(), Problem> {
-        let action = HttpGetAction { port: IntOrString::int(port), path: "/".to_owned(), ..HttpGetAction::default() };
+    pub async fn health(&self, action: &GrpcAction) -> Result<(), Problem> {
+        let port = IntOrString::int(action.port);
+        if self.is_real {
+            let address = self.address("", &port)?;
+            return match serving_status(address, action.service.as_deref().unwrap_or_default()).await {
+                Ok("SERVING") => Ok(()),
+                Ok(status) => Err(Problem::Failed(format!("service unhealthy (responded with {status:?})"))),
+                Err(error) => Err(Problem::Failed(format!("error: health rpc probe of {address} failed: {error}"))),
+            };
+        }
+        let action = HttpGetAction { port, path: "/".to_owned(), ..HttpGetAction::default() };
         match self.get(&action).await {
             Err(Problem::Failed(text)) if text.contains("statuscode") => {
                 Err(Problem::Failed("service unhealthy (responded with \"NOT_SERVING\")".to_owned()))
@@ -133,12 +157,13 @@ impl Target {
     }
 }
 
-async fn status_of(address: SocketAddr, path: &str, action: &HttpGetAction) -> Result<u16, String> {
-    let failed = |error: &dyn std::fmt::Display| format!("Get \"http://{address}{path}\": {error}");
-    let stream =
-        carried::connect(address).await.map_err(|error| failed(&format_args!("dial tcp {address}: {error}")))?;
-    let (mut sender, connection) =
-        hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(|error| failed(&error))?;
+async fn status_of(
+    stream: impl AsyncRead + AsyncWrite + Unpin,
+    address: SocketAddr,
+    path: &str,
+    action: &HttpGetAction,
+) -> anyhow::Result<u16> {
+    let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await?;
     let mut request = Request::get(path).header("user-agent", "kube-probe/1.36").header("connection", "close");
     for header in &action.http_headers {
         request = request.header(&header.name, &header.value);
@@ -146,13 +171,33 @@ async fn status_of(address: SocketAddr, path: &str, action: &HttpGetAction) -> R
     if request.headers_ref().is_some_and(|headers| !headers.contains_key("host")) {
         request = request.header("host", address.to_string());
     }
-    let request = request.body(Empty::<Bytes>::new()).map_err(|error| failed(&error))?;
+    let request = request.body(Empty::<Bytes>::new())?;
+    tokio::select! {
+        response = sender.send_request(request) => Ok(response?.status().as_u16()),
+        Err(error) = connection => Err(error.into()),
+    }
+}
+
+/// Calls `grpc.health.v1.Health/Check`. Its request is a text, and its answer a number, each as the first field.
+async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
+    let stream = TokioIo::new(carried::connect(address).await?);
+    let (mut sender, connection) = hyper::client::conn::http2::handshake(TokioExecutor::new(), stream).await?;
+    let message = service.to_owned().encode_to_vec();
+    let body = [&[0][..], &u32::try_from(message.len())?.to_be_bytes(), &message].concat();
+    let request = Request::post(format!("http://{address}/grpc.health.v1.Health/Check"));
+    let request = request.header("content-type", "application/grpc").header("te", "trailers");
     let exchange = async {
-        sender.send_request(request).await.map(|response| response.status().as_u16()).map_err(|error| failed(&error))
+        let response = sender.send_request(request.body(Full::new(Bytes::from(body)))?).await?;
+        let refusal = response.headers().get("grpc-status").cloned();
+        let body = Limited::new(response.into_body(), MOST_TEXT).collect().await.map_err(anyhow::Error::from_boxed)?;
+        let body = body.to_bytes();
+        let answer = body.get(5..).ok_or_else(|| anyhow!("no answer, but the status {refusal:?}"))?;
+        let status = usize::try_from(u32::decode(answer)?)?;
+        Ok(["UNKNOWN", "SERVING", "NOT_SERVING"].get(status).copied().unwrap_or("SERVICE_UNKNOWN"))
     };
     tokio::select! {
         found = exchange => found,
-        Err(error) = connection => Err(failed(&error)),
+        Err(error) = connection => Err(error.into()),
     }
 }
 

@@ -9,6 +9,7 @@ use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
 use super::runtime_client::Runtime;
+use crate::catalogue::PROCESS;
 use crate::lifecycle::PullFailure;
 
 /// Obtains an image for a container.
@@ -25,7 +26,7 @@ pub struct Puller {
 impl Puller {
     /// Returns the id of the image once it is present on the node.
     pub async fn get(self) -> Result<String, PullFailure> {
-        if let Some(problem) = invalid(&self.image) {
+        if let Some(problem) = invalid(&self.image).filter(|_| !self.image.starts_with(PROCESS)) {
             self.record(EventType::Warning, "InspectFailed", problem.clone());
             return Err(self.failed("InvalidImageName", problem));
         }

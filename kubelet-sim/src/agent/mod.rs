@@ -10,7 +10,6 @@ mod forward;
 mod hooks;
 mod images;
 pub(crate) mod kubelet;
-mod names;
 pub(crate) mod node;
 pub(crate) mod placed;
 mod pods;

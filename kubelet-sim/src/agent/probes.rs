@@ -87,10 +87,13 @@ pub async fn run(
     let running = Duration::try_from(squall_process::faults::now().duration_since(started_at)).unwrap_or_default();
     let delay = seconds(probe.initial_delay_seconds).saturating_sub(running);
     let mut ticks = Ticks::new(seconds(probe.period_seconds), delay);
-    let mut counter = Counter::new(&probe);
+    // A real program is no faster in a cluster that is.
+    let least =
+        if target.is_real { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { SHORTEST };
+    let (mut counter, limit) = (Counter::new(&probe), seconds(probe.timeout_seconds).max(least));
     loop {
         ticks.next().await;
-        let found = within(seconds(probe.timeout_seconds).max(SHORTEST), attempt(&probe, &target)).await;
+        let found = within(limit, attempt(&probe, &target)).await;
         let verdict = counter.count(&found);
         report(found, verdict);
         if matches!((kind, verdict), (ProbeKind::Startup, Some(_)) | (ProbeKind::Liveness, Some(false))) {
@@ -105,7 +108,7 @@ async fn attempt(probe: &Probe, target: &Target) -> Found {
         (Some(get), _, _, _) => target.get(get).await,
         (_, Some(tcp), _, _) => target.connect(tcp).await,
         (_, _, Some(exec), _) => target.exec(exec).await,
-        (_, _, _, Some(grpc)) => target.health(grpc.port).await,
+        (_, _, _, Some(grpc)) => target.health(grpc).await,
         _ => Err(Problem::Error("missing probe handler".to_owned())),
     }
 }

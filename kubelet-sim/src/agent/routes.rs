@@ -1,6 +1,7 @@
-//! The table of what leads to pods: the ports of services, and those of the node itself. Pure.
+//! The table of what leads to pods: the ports of services and of the node itself, and the names that the cluster's DNS knows.
+//! Pure.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use squall_api::core::v1::{Pod, Service, ServicePort};
@@ -47,7 +48,7 @@ pub fn host_ports(pod: &Pod) -> Vec<Route> {
         return Vec::new();
     }
     let ports = pod.spec.containers.iter().flat_map(|container| &container.ports);
-    let ports = ports.filter(|port| port.host_port != 0 && port.protocol != "UDP");
+    let ports = ports.filter(|port| port.host_port != 0);
     let named = ports.map(|port| {
         let is_any = matches!(port.host_ip.as_str(), "" | "0.0.0.0" | "::");
         let host = if is_any { &pod.status.host_ip } else { &port.host_ip };
@@ -56,6 +57,7 @@ pub fn host_ports(pod: &Pod) -> Vec<Route> {
             frontends: vec![endpoint(host, port.host_port)],
             backends: vec![endpoint(address, port.container_port)],
             client_affinity: false,
+            udp: port.protocol == "UDP",
         };
         Route { object: ObjectId::of(pod), port }
     });
@@ -78,7 +80,7 @@ pub fn of_services(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], nod
             routes.extend(paths.map(|(frontends, backends)| {
                 let name = format!("service/{namespace}/{name}:{}", port.port);
                 let client_affinity = service.spec.session_affinity == "ClientIP";
-                let port = cri::ServicePort { name, frontends, backends, client_affinity };
+                let port = cri::ServicePort { name, frontends, backends, client_affinity, udp: port.protocol == "UDP" };
                 Route { object: ObjectId::of(&**service), port }
             }));
         }
@@ -153,6 +155,47 @@ fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>)
     ready
 }
 
+/// Returns the names of services and of the pods behind them (Kubernetes: the specification of DNS-based discovery).
+pub fn names(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
+    let of_service = |service: &Arc<Service>| format!("{}.{}", service.metadata.name, service.metadata.namespace);
+    let with_address = services.iter().filter(|service| service.spec.cluster_ip != "None").map(|service| {
+        let spec = &service.spec;
+        let address = if spec.r#type == "ExternalName" { &spec.external_name } else { &spec.cluster_ip };
+        let addresses = Some(address.clone()).filter(|address| !address.is_empty()).into_iter().collect();
+        cri::HostName { name: of_service(service), addresses, ports: ports(service) }
+    });
+    let headless = services.iter().filter(|service| service.spec.cluster_ip == "None");
+    with_address.chain(headless.flat_map(|service| behind(service, &of_service(service), slices))).collect()
+}
+
+/// Returns the names of a service without an address of its own: one for all its pods, and one for each.
+fn behind(service: &Service, name: &str, slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
+    let is_of_service = |slice: &&Arc<EndpointSlice>| {
+        slice.metadata.namespace == service.metadata.namespace
+            && slice.metadata.labels.get(SERVICE_NAME) == Some(&service.metadata.name)
+    };
+    let endpoints = slices.iter().filter(is_of_service).flat_map(|slice| &slice.endpoints);
+    let ready: Vec<&Endpoint> = endpoints.filter(|endpoint| endpoint.conditions.ready.unwrap_or(true)).collect();
+    let addresses = ready.iter().flat_map(|endpoint| endpoint.addresses.clone()).collect();
+    let pods = ready.iter().filter_map(|endpoint| {
+        // The slices of this project name the pod alone, which is its host's name too.
+        let host = endpoint.hostname.as_ref().or(endpoint.target_ref.as_ref().map(|pod| &pod.name))?;
+        Some(cri::HostName {
+            name: format!("{host}.{name}"),
+            addresses: endpoint.addresses.clone(),
+            ports: BTreeMap::new(),
+        })
+    });
+    std::iter::once(cri::HostName { name: name.to_owned(), addresses, ports: ports(service) }).chain(pods).collect()
+}
+
+fn ports(service: &Service) -> BTreeMap<String, u32> {
+    let named = service.spec.ports.iter().filter(|port| !port.name.is_empty());
+    named
+        .map(|port| (format!("_{}._{}", port.name, port.protocol.to_ascii_lowercase()), port.port.unsigned_abs()))
+        .collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -186,7 +229,7 @@ mod tests {
             .unwrap(),
         );
         let found = host_ports(&pod);
-        assert_eq!(found.len(), 1);
+        assert_eq!(found.iter().map(|route| route.port.udp).collect::<Vec<_>>(), [false, true]);
         assert_eq!(
             (&found[0].port.frontends, &found[0].port.backends),
             (&vec![endpoint("127.64.64.1", 8000)], &vec![endpoint("127.64.64.2", 80)])
@@ -282,5 +325,37 @@ mod tests {
             let found = answered_by(&spec(internal, external), port, address, served);
             assert_eq!(found, expected, "{internal} {external} {address}:{port} at {served:?}");
         }
+    }
+
+    #[test]
+    fn a_service_has_its_address_and_one_without_leads_to_its_pods() {
+        let service = |name: &str, spec: &str| -> Arc<Service> {
+            let text = format!(r#"{{"metadata": {{"name": "{name}", "namespace": "shop"}}, "spec": {spec}}}"#);
+            Arc::new(serde_json::from_str(&text).unwrap())
+        };
+        let slice: EndpointSlice = serde_json::from_str(
+            r#"{"metadata": {"name": "a", "namespace": "shop", "labels": {"kubernetes.io/service-name": "peers"}},
+                "addressType": "IPv4", "ports": [], "endpoints": [
+                {"addresses": ["127.64.64.2"], "conditions": {"ready": true}, "targetRef": {"name": "db-0"}},
+                {"addresses": ["127.64.64.3"], "conditions": {"ready": false}, "targetRef": {"name": "db-1"}}]}"#,
+        )
+        .unwrap();
+        let services = [
+            service("db", r#"{"clusterIP": "127.64.0.9", "externalName": "was.example.com"}"#),
+            service("peers", r#"{"clusterIP": "None"}"#),
+            service("mail", r#"{"type": "ExternalName", "externalName": "mail.example.com"}"#),
+            service("nobody", r#"{"clusterIP": "None"}"#),
+        ];
+        let found = names(&services, &[Arc::new(slice)]);
+        let found: Vec<String> =
+            found.iter().map(|host| format!("{} {}", host.name, host.addresses.join(","))).collect();
+        let expected = [
+            "db.shop 127.64.0.9",
+            "mail.shop mail.example.com",
+            "peers.shop 127.64.64.2",
+            "db-0.peers.shop 127.64.64.2",
+            "nobody.shop ",
+        ];
+        assert_eq!(found, expected);
     }
 }

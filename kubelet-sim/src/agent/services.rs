@@ -15,7 +15,6 @@ use squall_process::flags::KubeletFlags;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
-use super::names;
 use super::placed::Placed;
 use super::routes::{self, Route, ServedNode};
 use super::runtime_client::Runtime;
@@ -92,7 +91,7 @@ impl Known<'_> {
             let start = Instant::now();
             let routes = self.routes();
             let ports = routes.iter().map(|route| route.port.clone()).collect();
-            let names = names::of_services(&self.services.all(), &self.slices.all());
+            let names = routes::names(&self.services.all(), &self.slices.all());
             match runtime.clone().set_services(cri::SetServicesRequest { ports, names }).await {
                 Ok(reply) => {
                     let unbound = reply.into_inner().unbound;

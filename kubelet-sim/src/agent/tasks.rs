@@ -28,6 +28,8 @@ pub struct ContainerTask {
     /// The object that its events refer to.
     pub object: ObjectId,
     pub pod_ip: String,
+    /// Whether its image is a real program.
+    pub is_real: bool,
 }
 
 impl ContainerTask {
@@ -70,6 +72,7 @@ impl ContainerTask {
             message_from_log: self.container.termination_message_policy == "FallbackToLogsOnError",
             whole_host_name: environment::whole_host_name(&pod).unwrap_or_default(),
             host_aliases: pod.spec.host_aliases.iter().map(alias).collect(),
+            process: None,
             second_nanos: i64::try_from(self.tools.timing.seconds(1).as_nanos()).unwrap_or(i64::MAX),
         };
         spawn(&self.inbox.clone(), async move {
@@ -107,19 +110,24 @@ impl ContainerTask {
         contents.service_links = service_links::variables(&self.tools.services.all(), pod);
         let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.tools.host_ip, node: node::capacity() };
         let variables = environment::variables(pod, container, &contents, downward);
-        self.tools.volumes.furnish(client, pod, container, &volumes, &variables).await?;
+        // Of simulated ones, only a command can look at files by itself.
+        if self.is_real || !container.command.is_empty() || !container.args.is_empty() {
+            self.tools.volumes.set_up_account(client, pod).await;
+        }
+        let process = self.is_real.then(|| commands::of_process(pod, container, &variables));
+        self.tools.volumes.furnish(pod, container, &volumes, &variables).await?;
         let expanded = |words: &[String]| words.iter().map(|word| environment::expand(word, &variables)).collect();
         let (command, args) = (expanded(&container.command), expanded(&container.args));
         let environment = variables.into_iter().map(|(name, value)| cri::Variable { name, value }).collect();
-        Ok(cri::StartContainerRequest { command, args, environment, ..request })
+        Ok(cri::StartContainerRequest { command, args, environment, process, ..request })
     }
 
     async fn run(&self, request: cri::StartContainerRequest) -> Result<cri::Container, String> {
         let reply = self.tools.runtime.clone().start_container(request).await;
         let reply = reply.map_err(|status| status.message().to_owned())?.into_inner();
-        let container = reply.container.as_ref();
-        // Once, however often it restarts.
-        for warning in reply.warnings.iter().filter(|_| container.is_some_and(|container| container.attempt == 0)) {
+        // Once, however often it restarts. A real program may have lost its room since.
+        let is_news = self.is_real || reply.container.as_ref().is_some_and(|container| container.attempt == 0);
+        for warning in reply.warnings.iter().filter(|_| is_news) {
             self.record(EventType::Warning, "NotAsInKubernetes", warning.clone());
         }
         reply.container.ok_or_else(|| "the runtime returned no container".to_owned())
@@ -183,6 +191,7 @@ impl ContainerTask {
             pod_ip: self.pod_ip.clone(),
             runtime: self.tools.runtime.clone(),
             timing: self.tools.timing,
+            is_real: self.is_real,
         }
     }
 

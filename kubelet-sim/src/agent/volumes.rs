@@ -83,16 +83,11 @@ impl Volumes {
     /// Writes what the runtime has to know of the files of a container.
     pub async fn furnish(
         &self,
-        client: &Client,
         pod: &Pod,
         container: &Container,
         volumes: &BTreeMap<String, Ready>,
         variables: &[(String, String)],
     ) -> Result<(), StartProblem> {
-        // Only a command can look at files by itself.
-        if !container.command.is_empty() || !container.args.is_empty() {
-            self.set_up_account(client, pod).await;
-        }
         let uid = &pod.metadata.uid;
         let mounted = mounts(uid, container, volumes, variables).map_err(StartProblem::Config)?;
         if mounted == Mounted::default() {

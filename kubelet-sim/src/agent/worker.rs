@@ -24,9 +24,10 @@ use super::runtime_client::Runtime;
 use super::tasks::{ContainerTask, moment, refresh};
 use super::turns::{Ticket, Turn, Turns, during};
 use super::volumes::Volumes;
+use crate::catalogue::PROCESS;
 use crate::lifecycle::{
-    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, StartProblem,
-    Views, all_containers, decide,
+    Action, Addresses, ContainerView, PodEvent, ProbeKind, ProbeReport, PullFailure, ReadinessRule, Role, StartProblem,
+    Views, all_containers, decide, with_ephemeral,
 };
 use crate::line::Line;
 use crate::volumes::sources::changes;
@@ -80,8 +81,8 @@ pub enum Message {
 /// Starts the worker of a pod, which never runs if it is refused.
 pub fn start(tools: Tools, pod: Arc<Pod>, refusal: Option<Refusal>) -> (Inbox, JoinHandle<()>) {
     let (sender, receiver) = mpsc::channel(QUEUE);
-    let count = all_containers(&pod).count();
-    let probing = (0..count).map(|_| Probing::default()).collect();
+    let pod = with_ephemeral(pod);
+    let probing = all_containers(&pod).map(|_| Probing::default()).collect();
     let address = Some(pod.status.pod_ip.clone()).filter(|address| !address.is_empty());
     let rule = if Mutant::NoReadiness.is_on() { ReadinessRule::Assumed } else { ReadinessRule::Probed };
     let views = Views::new(&pod, rule);
@@ -211,10 +212,17 @@ impl Worker {
                 // Kubernetes: a change of the pod brings all of its volumes up to date.
                 self.refreshed_at = Some(tokio::time::Instant::now());
             }
-            self.views.pod_changed(&self.pod, &pod);
-            self.pod = pod;
+            self.adopt(pod);
             (0..self.probing.len()).for_each(|index| self.probe(index));
         }
+    }
+
+    /// Goes on with another version of the pod, which may have more containers.
+    fn adopt(&mut self, pod: Arc<Pod>) {
+        let pod = with_ephemeral(pod);
+        self.views.pod_changed(&self.pod, &pod);
+        self.probing.resize_with(self.views.all().len(), Probing::default);
+        self.pod = pod;
     }
 
     /// Brings the volumes up to date.
@@ -270,7 +278,11 @@ impl Worker {
 
     fn object(&self, index: usize) -> ObjectId {
         let mut object = ObjectId::of(self.pod.as_ref());
-        let part = if index < self.pod.spec.init_containers.len() { "initContainers" } else { "containers" };
+        let part = match all_containers(&self.pod).nth(index) {
+            Some((Role::Init | Role::Sidecar, _)) => "initContainers",
+            Some((Role::Ephemeral, _)) => "ephemeralContainers",
+            Some((Role::Main, _)) | None => "containers",
+        };
         let name = self.container(index).map_or("", |container| &container.name);
         object.field_path = format!("spec.{part}{{{name}}}");
         object
@@ -339,6 +351,7 @@ impl Worker {
             container: self.container(index)?.clone(),
             object: self.object(index),
             pod_ip: self.address.clone().unwrap_or_default(),
+            is_real: self.views.all().get(index)?.image_id.starts_with(PROCESS),
         })
     }
 
@@ -365,12 +378,12 @@ impl Worker {
         let api: Api<Pod> = Api::new(self.tools.client.clone(), &pod.metadata.namespace);
         match api.update_status(pod).await {
             Ok(pod) => {
-                self.pod = Arc::new(pod);
+                self.adopt(Arc::new(pod));
                 true
             }
             Err(error) if error.is(Reason::Conflict) => match api.get(&self.pod.metadata.name).await {
                 Ok(pod) if pod.metadata.uid == self.pod.metadata.uid => {
-                    self.pod = Arc::new(pod);
+                    self.adopt(Arc::new(pod));
                     false
                 }
                 _ => false,

@@ -129,6 +129,9 @@ async fn work(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTo
         error = services::follow(&running, &client, &network, &recorder, &shared.placed, services::delay(&flags, timing)) => {
             bail!("the watch of the services failed permanently: {error}")
         }
-        () = stopping.cancelled() => Ok(()),
+        () = stopping.cancelled() => {
+            plan.end_programs();
+            Ok(())
+        }
     }
 }

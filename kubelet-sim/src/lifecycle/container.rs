@@ -46,6 +46,9 @@ impl Look<'_> {
                 }
                 self.start(index)
             }
+            None if role == Role::Ephemeral && !view.ended.is_empty() => {
+                view.ended.last().map(terminated).unwrap_or_default()
+            }
             None if self.is_ending() || self.restarts_all() || !self.may_begin(index) => self.before_start(index),
             None => self.start(index),
         }
@@ -65,7 +68,8 @@ impl Look<'_> {
 
     /// Whether a container may start: init containers start one after the other, then all others.
     fn may_begin(&self, index: usize) -> bool {
-        !self.has_failed_to_initialize() && (0..index).all(|earlier| self.is_initialized(earlier))
+        self.slots[index].0 == Role::Ephemeral
+            || !self.has_failed_to_initialize() && (0..index).all(|earlier| self.is_initialized(earlier))
     }
 
     /// Whether the init containers have completed. After the loss of a node they run again, before the others do.
@@ -155,9 +159,7 @@ impl Look<'_> {
 
     /// Returns a container's part of the pod's status as it was last written.
     fn shown(&self, index: usize) -> Option<&ContainerStatus> {
-        let status = &self.pod.status;
-        let name = &self.slots[index].1.name;
-        status.container_statuses.iter().chain(&status.init_container_statuses).find(|status| status.name == *name)
+        super::statuses(self.pod).find(|status| status.name == self.slots[index].1.name)
     }
 
     /// Whether the status already shows that the container waits for this reason.

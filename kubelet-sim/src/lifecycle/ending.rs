@@ -126,7 +126,11 @@ impl Look<'_> {
     /// reverse of the order in which they started.
     fn is_its_turn(&self, index: usize) -> bool {
         let is_alone = !self.is_ending() && !self.is_over();
-        let mut later = self.slots.iter().skip(index.saturating_add(1)).filter(|(role, _, _)| *role != Role::Init);
+        let mut later = self
+            .slots
+            .iter()
+            .skip(index.saturating_add(1))
+            .filter(|(role, _, _)| matches!(role, Role::Sidecar | Role::Main));
         self.slots[index].0 != Role::Sidecar
             || is_alone
             || later.all(|(_, _, view)| !view.is_running() && view.busy != Busy::Starting)

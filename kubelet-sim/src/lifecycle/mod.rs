@@ -1,30 +1,32 @@
 //! Decides the next actions for a pod's containers and computes its status: a pure function of the pod, the runtime's
 //! containers and the results of the probes.
 //!
-//! `views` folds `reports` of actions and probes into the known state of the containers. `container` decides for one
+//! `views` folds reports of actions and probes into the known state of the containers. `container` decides for one
 //! container, `restart` whether it starts again, `backoff` when, and `ending` how it ends. `status` builds the pod's
 //! status.
 
 mod backoff;
 mod container;
 mod ending;
-mod reports;
 mod restart;
 mod status;
 #[cfg(test)]
 mod tests;
 mod views;
 
+use std::sync::Arc;
+
 use jiff::Timestamp;
-use squall_api::core::v1::{Container, ContainerState, Pod, PodStatus};
+use squall_api::core::v1::{Container, ContainerState, ContainerStatus, Pod, PodStatus};
 use squall_api::happening::EventType;
 use squall_api::kinds::is_pod_terminal;
+use squall_api::kinds::pod_spec::as_container;
 use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
 
 pub use ending::{Ending, Stage};
-pub use reports::{Problem, PullFailure, StartProblem};
 pub use views::{ProbeReport, ReadinessRule, Views};
+pub use views::{Problem, PullFailure, StartProblem};
 
 /// Number of earlier attempts to remember for each container: the back-off reaches its maximum well before.
 const REMEMBERED: usize = 12;
@@ -219,6 +221,24 @@ pub enum Role {
     Sidecar,
     /// Part of the application.
     Main,
+    /// Added to a running pod to look at it. It runs once, and nothing of the pod depends on it.
+    Ephemeral,
+}
+
+/// Returns a pod whose ephemeral containers are among its containers too, as [`all_containers`] expects it.
+#[must_use]
+pub fn with_ephemeral(mut pod: Arc<Pod>) -> Arc<Pod> {
+    if !pod.spec.ephemeral_containers.is_empty() {
+        let spec = &mut Arc::make_mut(&mut pod).spec;
+        spec.containers.extend(spec.ephemeral_containers.iter().map(as_container));
+    }
+    pod
+}
+
+/// Returns the statuses of all containers of a pod.
+fn statuses(pod: &Pod) -> impl Iterator<Item = &ContainerStatus> {
+    let status = &pod.status;
+    status.container_statuses.iter().chain(&status.init_container_statuses).chain(&status.ephemeral_container_statuses)
 }
 
 /// Returns the containers of a pod with their roles, in the order in which they start.
@@ -228,7 +248,9 @@ pub fn all_containers(pod: &Pod) -> impl Iterator<Item = (Role, &Container)> {
         _ => Role::Init,
     };
     let init = pod.spec.init_containers.iter().map(move |container| (role(container), container));
-    init.chain(pod.spec.containers.iter().map(|container| (Role::Main, container)))
+    let mains = pod.spec.containers.len().saturating_sub(pod.spec.ephemeral_containers.len());
+    let roles = std::iter::repeat_n(Role::Main, mains).chain(std::iter::repeat(Role::Ephemeral));
+    init.chain(roles.zip(&pod.spec.containers))
 }
 
 /// A decision about a pod while it is being made.
@@ -323,7 +345,7 @@ impl Look<'_> {
         match role {
             Role::Init => view.current.as_ref().and_then(|c| c.exit.as_ref()).is_some_and(|exit| exit.code == 0),
             Role::Sidecar => view.is_running() && view.started && !view.is_starting(),
-            Role::Main => true,
+            Role::Main | Role::Ephemeral => true,
         }
     }
 

@@ -55,6 +55,7 @@ impl Look<'_> {
                 || matches!(view.unhealthy, Some(Unhealthy::Probe { .. })) && self.may_restart(container));
         match role {
             Role::Sidecar => true,
+            Role::Ephemeral => false,
             Role::Init => code != 0 && should_restart(self.pod, container, code),
             Role::Main => was_replaced || should_restart(self.pod, container, code),
         }

@@ -64,7 +64,14 @@ pub fn status(look: &Look<'_>, states: Vec<ContainerState>, addresses: Addresses
     let phase = phase(look, &statuses);
     let address = addresses.pod_ip.to_owned();
     let conditions = conditions(look, &statuses, phase, !address.is_empty());
-    let (main, init): (Vec<_>, Vec<_>) = statuses.into_iter().partition(|(role, _)| *role == Role::Main);
+    let (mut init, mut main, mut ephemeral) = (Vec::new(), Vec::new(), Vec::new());
+    for (role, status) in statuses {
+        match role {
+            Role::Init | Role::Sidecar => init.push(status),
+            Role::Main => main.push(status),
+            Role::Ephemeral => ephemeral.push(status),
+        }
+    }
     PodStatus {
         phase: phase.to_owned(),
         conditions,
@@ -73,8 +80,9 @@ pub fn status(look: &Look<'_>, states: Vec<ContainerState>, addresses: Addresses
         pod_ips: vec![PodIp { ip: address.clone() }],
         pod_ip: address,
         start_time: Some(pod.status.start_time.unwrap_or_else(|| Time::from_timestamp(look.now))),
-        container_statuses: main.into_iter().map(|(_, status)| status).collect(),
-        init_container_statuses: init.into_iter().map(|(_, status)| status).collect(),
+        container_statuses: main,
+        init_container_statuses: init,
+        ephemeral_container_statuses: ephemeral,
         qos_class: pod.status.qos_class.clone(),
         observed_generation: pod.metadata.generation,
         reason: if look.expired { DEADLINE.0.to_owned() } else { pod.status.reason.clone() },
@@ -93,6 +101,7 @@ fn container_status(look: &Look<'_>, index: usize, state: ContainerState) -> Con
         // Kubernetes: an init container is ready once it has completed.
         Role::Init => look.is_initialized(index),
         Role::Sidecar | Role::Main => is_running && view.started && view.ready,
+        Role::Ephemeral => false,
     };
     ContainerStatus {
         name: container.name.clone(),
@@ -124,7 +133,7 @@ fn phase(look: &Look<'_>, statuses: &[(Role, ContainerStatus)]) -> &'static str 
     if look.expired || look.has_failed_to_initialize() {
         return "Failed";
     }
-    let none_runs = statuses.iter().all(|(_, status)| status.state.running.is_none());
+    let none_runs = statuses.iter().all(|(role, status)| *role == Role::Ephemeral || status.state.running.is_none());
     if none_runs && mains().all(|status| exit_code(status).is_some()) && look.is_over() {
         return if mains().all(|status| exit_code(status) == Some(0)) { "Succeeded" } else { "Failed" };
     }
@@ -149,7 +158,7 @@ fn conditions(
     // Once the application has started, its init containers have completed.
     let initialized = (0..statuses.len()).any(begun) || (0..statuses.len()).all(|index| look.is_initialized(index));
     let incomplete = names(&|index, _| !look.is_initialized(index));
-    let unready = names(&|index, status| look.slots[index].0 != Role::Init && !status.ready);
+    let unready = names(&|index, status| matches!(look.slots[index].0, Role::Sidecar | Role::Main) && !status.ready);
     let ended = matches!(phase, "Succeeded" | "Failed");
     let containers = match (unready.is_empty(), phase) {
         (_, "Succeeded") => Verdict::no("PodCompleted", ""),

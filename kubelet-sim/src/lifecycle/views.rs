@@ -9,7 +9,6 @@ use squall_process::Timing;
 use squall_proto::squall::cri::v1 as cri;
 
 use super::backoff::{after, pull_wait};
-use super::reports::{Problem, PullFailure, StartProblem};
 use super::status::{ID_SCHEME, container_id};
 use super::{Action, Busy, ContainerView, Failure, Image, PodEvent, ProbeKind, Role, Stage, Unhealthy, all_containers};
 
@@ -73,6 +72,7 @@ impl Views {
 
     /// Takes in a newer version of the pod. A failure to obtain an old image says nothing about a new one.
     pub fn pod_changed(&mut self, old: &Pod, new: &Pod) {
+        self.all.resize_with(self.all.len().max(all_containers(new).count()), ContainerView::default);
         let images = all_containers(old).zip(all_containers(new));
         for (view, ((_, old), (_, new))) in self.all.iter_mut().zip(images) {
             if old.image != new.image {
@@ -129,8 +129,7 @@ impl Views {
 
     /// A new attempt. A container that was ready before its kubelet restarted is still ready.
     fn begin(&mut self, pod: &Pod, index: usize, (role, spec): (Role, &Container), container: cri::Container) {
-        let statuses = pod.status.container_statuses.iter().chain(&pod.status.init_container_statuses);
-        let before = statuses.into_iter().find(|status| status.container_id == container_id(&container.id));
+        let before = super::statuses(pod).find(|status| status.container_id == container_id(&container.id));
         let init = role == Role::Init;
         let unprobed = spec.readiness_probe.is_none() || self.rule == ReadinessRule::Assumed;
         let has_hook = spec.lifecycle.as_ref().is_some_and(|lifecycle| lifecycle.post_start.is_some());
@@ -265,8 +264,7 @@ impl Views {
 
 /// Returns the last attempt of a container that the pod's status shows, for a kubelet that has just started.
 fn remembered(pod: &Pod, spec: &Container) -> Option<cri::Container> {
-    let statuses = pod.status.container_statuses.iter().chain(&pod.status.init_container_statuses);
-    let status = statuses.into_iter().find(|status| status.name == spec.name)?;
+    let status = super::statuses(pod).find(|status| status.name == spec.name)?;
     let nanos = |time: Time| i64::try_from(time.timestamp().as_nanosecond()).unwrap_or(i64::MAX);
     let (started_at, exit) = match (&status.state.running, &status.state.terminated, &status.last_state.terminated) {
         (Some(running), _, _) => (running.started_at, None),
@@ -315,13 +313,41 @@ fn failure(reason: &'static str, message: String, failures: u32, timing: &Timing
     Failure { reason, message, since, retry_at, failures }
 }
 
+/// The failure of a probe or a hook.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Problem {
+    /// The container did not pass it.
+    Failed(String),
+    /// It could not be run.
+    Error(String),
+}
+
+/// The failure to obtain an image.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PullFailure {
+    /// The reason in the container's waiting state: `ErrImagePull`.
+    pub reason: &'static str,
+    /// The message in the container's waiting state.
+    pub message: String,
+}
+
+/// The failure to start a container.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum StartProblem {
+    /// A volume that the container mounts cannot be prepared.
+    Volume(String),
+    /// The source of an environment variable does not exist.
+    Config(String),
+    /// The runtime returned an error.
+    Runtime(String),
+}
+
 #[cfg(test)]
 mod tests {
+    use super::*;
     use serde_json::json;
     use squall_api::{Kind, Object};
     use squall_process::Timing;
-
-    use super::*;
 
     fn pod() -> Pod {
         let probe = json!({"httpGet": {"path": "/", "port": 8080}, "terminationGracePeriodSeconds": 7});

@@ -25,7 +25,6 @@ use tokio::time::Instant;
 
 use super::agnhost::{self, Greeting};
 use super::log::Log;
-use super::order::Order;
 use super::program::{Command, Identity, Program, Server};
 use super::shell::{self, Ending};
 use super::site::{self, Page, Site};
@@ -38,11 +37,36 @@ use crate::catalogue::Shutdown;
 const QUIET: Duration = Duration::from_millis(300);
 const BACKLOG: u32 = 1_024;
 
+/// The exit code of a container that was killed.
+pub const KILLED: i32 = 137;
+
+/// An order to a container.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Order {
+    /// Serve.
+    Run,
+    /// End, as after SIGTERM.
+    End,
+    /// End, because somebody left the shell that it is, with this exit code.
+    Leave(i32),
+    /// End at once. A simulated container is dropped instead.
+    Kill,
+}
+
 /// How a container ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Exit {
-    /// The exit code; 137 if it was killed.
+    /// The exit code.
     pub code: i32,
+    /// The reason in its status, if the code does not say it.
+    pub reason: Option<&'static str>,
+}
+
+impl Exit {
+    /// An end that its code explains.
+    pub const fn with(code: i32) -> Self {
+        Self { code, reason: None }
+    }
 }
 
 /// A container to run, and its place.
@@ -94,13 +118,13 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
         Program::Pause => {
             log.write("Paused".to_owned());
             drop(orders.wait_for(|order| *order == Order::End).await);
-            return Exit { code: 0 };
+            return Exit::with(0);
         }
         Program::Terminal => {
             let left = |order: &Order| if let Order::Leave(code) = order { Some(*code) } else { None };
             // As process 1, a shell does not end when it is told to.
             let order = orders.wait_for(|order| left(order).is_some()).await.map(|order| *order);
-            return Exit { code: order.ok().and_then(|order| left(&order)).unwrap_or(0) };
+            return Exit::with(order.ok().and_then(|order| left(&order)).unwrap_or(0));
         }
         // In a box: most containers are servers, and should be small.
         Program::Command(command, server) => match Box::pin(commanded(&command, &place, &log, &mut orders)).await {
@@ -109,7 +133,7 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
                 Some(server) => server,
                 None => {
                     drop(orders.wait_for(|order| *order == Order::End).await);
-                    return Exit { code: 0 };
+                    return Exit::with(0);
                 }
             },
         },
@@ -127,8 +151,8 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
     let mut told_to_exit = app.told_to_exit.subscribe();
     let ended = async {
         tokio::select! {
-            () = own_end => return Exit { code: app.place.image.exit_code },
-            Ok(code) = told_to_exit.wait_for(Option::is_some) => return Exit { code: code.unwrap_or(0) },
+            () = own_end => return Exit::with(app.place.image.exit_code),
+            Ok(code) = told_to_exit.wait_for(Option::is_some) => return Exit::with(code.unwrap_or(0)),
             _ = orders.wait_for(|order| *order == Order::End) => {}
         }
         match app.place.image.shutdown {
@@ -137,7 +161,7 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
             Shutdown::Drain if Mutant::NoDraining.is_on() => {}
             Shutdown::Drain => app.drain().await,
         }
-        Exit { code: 0 }
+        Exit::with(0)
     };
     tokio::select! {
         exit = ended => exit,
@@ -167,17 +191,17 @@ async fn commanded(
         }
     };
     let ending = tokio::select! {
-        () = own_end => return Some(Exit { code: place.image.exit_code }),
+        () = own_end => return Some(Exit::with(place.image.exit_code)),
         ending = shell::run(&command.words, place, Streams::to_log(log)) => ending,
-        () = told => return Some(Exit { code: 0 }),
+        () = told => return Some(Exit::with(0)),
     };
     match ending {
         // A command that is not simulated stands for a server, unless the container is to end. Its image may say when.
         Ending::Exited(outcome) if outcome.basis == Basis::Assumed => {
             let ends = place.runs_once && place.image.exit_after.is_none();
-            ends.then_some(Exit { code: outcome.code })
+            ends.then_some(Exit::with(outcome.code))
         }
-        Ending::Exited(outcome) => Some(Exit { code: outcome.code }),
+        Ending::Exited(outcome) => Some(Exit::with(outcome.code)),
         Ending::Serves => None,
     }
 }
@@ -236,7 +260,7 @@ impl App {
                 }
                 Err(error) => {
                     self.log.write(format!("listening on {address}: {error}"));
-                    return Exit { code: 1 };
+                    return Exit::with(1);
                 }
             }
         }
@@ -388,7 +412,7 @@ mod tests {
             let ended = tokio::time::timeout(Duration::from_secs(60), run).await;
             match ends_after {
                 Some(after) => {
-                    assert_eq!(ended.unwrap().unwrap(), Exit { code: 0 });
+                    assert_eq!(ended.unwrap().unwrap(), Exit::with(0));
                     assert!(asked.elapsed() >= after && asked.elapsed() < after + QUIET, "{shutdown}");
                 }
                 None => assert!(ended.is_err(), "it must be killed"),

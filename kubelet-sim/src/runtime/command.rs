@@ -11,8 +11,7 @@ use squall_proto::squall::cri::v1::exec_output::Output as Piece;
 use tokio::sync::mpsc;
 
 use super::input::Typed;
-use super::log::Log;
-use super::log_stream;
+use super::log::{self, Log};
 use super::outlet::Outlet;
 use super::shell::{self, Ending, Session, is_shell};
 use super::streams::Streams;
@@ -234,7 +233,7 @@ pub async fn follow(output: &mpsc::Sender<Piece>, mut stdin: mpsc::Receiver<Byte
         std::future::pending::<()>().await;
     };
     tokio::select! {
-        () = command.write_all(log_stream::lines(log, request)) => {}
+        () = command.write_all(log::lines(log, request)) => {}
         () = unread => {}
     }
     0

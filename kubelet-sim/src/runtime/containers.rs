@@ -1,14 +1,14 @@
 //! The containers of a node, by id.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::FutureExt;
+use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
-use squall_process::carried::{carrier, refused};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_output::Output as Piece;
 use tokio::sync::{broadcast, mpsc, watch};
@@ -17,18 +17,14 @@ use tonic::Status;
 use uuid::Uuid;
 
 use super::Plan;
-use super::app::{self, Exit};
-use super::command::{Command, follow};
+use super::app::{self, Exit, KILLED, Order};
 use super::farewell::Farewell;
-use super::files::{Contents, Files};
 use super::log::Log;
 use super::network::{Network, PodIdentity};
-use super::order::Order;
-use super::program::{self, Chosen, Program, Read};
-use super::site::Site;
-use super::surroundings::Surroundings;
+use super::process::{self, Process, Wanted};
+use super::simulated::{Simulated, carried};
 use super::usage::Meter;
-use crate::catalogue::{Image, Nature};
+use crate::catalogue::{Image, Installed, PROCESS};
 
 /// Number of events that a kubelet may lag behind before it has to read the state again.
 const EVENTS: usize = 256;
@@ -36,10 +32,8 @@ const EVENTS: usize = 256;
 const IMAGE_BYTES: i64 = 50_000_000;
 /// Number of pieces of output that may wait to be read.
 const PIECES: usize = 16;
-/// The message about a command that is to end.
-const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once with exit code 0";
-/// The exit code of a container that was killed.
-const KILLED: i32 = 137;
+/// The end of a container whose program could not be started, as containerd reports it.
+const NOT_STARTED: Exit = Exit { code: 128, reason: Some("StartError") };
 
 /// The containers and the pulled images of a node. Clones share one state.
 #[derive(Clone)]
@@ -65,11 +59,29 @@ struct Running {
     info: cri::Container,
     orders: watch::Sender<Order>,
     log: Arc<Log>,
-    place: Surroundings,
+    meter: Arc<Meter>,
+    body: Body,
     farewell: Arc<Farewell>,
-    /// Whether it is a shell that waits for somebody to type.
-    waits: bool,
     task: Option<tokio::task::AbortHandle>,
+}
+
+/// The thing that a container is.
+#[derive(Clone)]
+enum Body {
+    Simulated(Box<Simulated>),
+    Real(Arc<Process>),
+    /// A program that has ended long ago, or could not be started for this reason.
+    Gone(String),
+}
+
+/// A container that is about to run.
+struct Begun {
+    body: Body,
+    log: Arc<Log>,
+    meter: Arc<Meter>,
+    warnings: Vec<String>,
+    /// Its life.
+    run: BoxFuture<'static, Exit>,
 }
 
 impl Containers {
@@ -101,7 +113,7 @@ impl Containers {
     pub fn usage(&self) -> cri::UsageReply {
         let (state, now) = (self.state(), Instant::now());
         let running = state.containers.values().filter(|running| running.info.exit.is_none());
-        cri::UsageReply { containers: running.filter_map(|one| one.place.meter.usage(&one.info, now)).collect() }
+        cri::UsageReply { containers: running.filter_map(|one| one.meter.usage(&one.info, now)).collect() }
     }
 
     /// Subscribes to the containers that start or end from now on.
@@ -109,23 +121,37 @@ impl Containers {
         self.inner.events.subscribe()
     }
 
-    fn image(&self, name: &str) -> Result<Image, Status> {
-        self.inner.plan.catalogue.find(name).ok_or_else(|| {
+    /// Returns an image, with its program if it is a real one.
+    fn image(&self, name: &str) -> Result<(Image, Option<Installed>), Status> {
+        let plan = &self.inner.plan;
+        let missing = |reason: &str| {
             Status::not_found(format!(
-                "failed to pull and unpack image {name:?}: failed to resolve reference {name:?}: not found: the image catalogue \
-                 does not have it"
+                "failed to pull and unpack image {name:?}: failed to resolve reference {name:?}: not found: {reason}"
             ))
-        })
+        };
+        let image = plan.catalogue.find(name).ok_or_else(|| missing("the image catalogue does not have it"))?;
+        if image.process.is_some() && plan.keepers.is_none() {
+            return Err(missing("the cluster has --process-images off"));
+        }
+        let program = image.process.as_ref().map(|process| process.find(&plan.program_folder)).transpose();
+        Ok((image, program.map_err(|reason| missing(&reason))?))
     }
 
-    /// Returns the id of an image, and whether it is present.
+    /// Returns the id of an image, and whether it is present. A program is present as long as its file is.
     pub fn image_status(&self, name: &str) -> cri::ImageStatusReply {
-        cri::ImageStatusReply { present: self.state().images.contains(name), image_id: image_id(name) }
+        let is_pulled = self.state().images.contains(name);
+        match self.image(name) {
+            Ok((image, program)) => cri::ImageStatusReply {
+                present: is_pulled || program.is_some() && image.pull_time.is_zero(),
+                image_id: image_id(name, program.as_ref()),
+            },
+            Err(_) => cri::ImageStatusReply::default(),
+        }
     }
 
     /// Waits until an image is present. Kubernetes: pulls run one at a time; a present image is not fetched again.
     pub async fn pull(&self, name: &str) -> Result<cri::PullImageReply, Status> {
-        let image = self.image(name)?;
+        let (image, program) = self.image(name)?;
         let _turn = self.inner.pulling.lock().await;
         let start = Instant::now();
         if !self.state().images.contains(name) {
@@ -133,7 +159,7 @@ impl Containers {
             self.state().images.insert(name.to_owned());
         }
         let pull_nanos = i64::try_from(start.elapsed().as_nanos()).unwrap_or(i64::MAX);
-        Ok(cri::PullImageReply { image_id: image_id(name), size_bytes: IMAGE_BYTES, pull_nanos })
+        Ok(cri::PullImageReply { image_id: image_id(name, program.as_ref()), size_bytes: IMAGE_BYTES, pull_nanos })
     }
 
     /// Runs a command in a container, or attaches to its process. It ends if nobody reads its output.
@@ -145,113 +171,142 @@ impl Containers {
         let state = self.state();
         let running = state.containers.get(&request.id).filter(|running| running.info.exit.is_none());
         let running = running.ok_or_else(|| Status::failed_precondition("container not running"))?;
-        let (place, log, orders) = (running.place.clone(), running.log.clone(), running.orders.clone());
-        let leaves = running.waits && request.stdin && request.command.is_empty();
+        let (body, log, orders) = (running.body.clone(), running.log.clone(), running.orders.clone());
         drop(state);
         let (output, pieces) = mpsc::channel(PIECES);
-        let words = if leaves { vec!["sh".to_owned()] } else { request.command };
         tokio::spawn(async move {
+            let (mut news, is_command) = (log.news(), !request.command.is_empty());
             let running = async {
-                if words.is_empty() {
-                    return follow(&output, stdin, log, request.tty).await;
-                }
-                let stdin = request.stdin.then_some(stdin);
-                let command = Command { words, stdin, tty: request.tty, output: output.clone() };
-                let mut news = log.news();
-                tokio::select! {
-                    code = command.run(&place) => code,
-                    _ = news.wait_for(|count| count.ended) => KILLED,
+                match body {
+                    Body::Simulated(simulated) => simulated.exec(request, (stdin, &output), log, orders).await,
+                    Body::Real(process) => process.exec(request, stdin, &output).await,
+                    Body::Gone(_) => KILLED,
                 }
             };
             let code = tokio::select! {
                 code = running => code,
+                _ = news.wait_for(|count| count.ended), if is_command => KILLED,
                 // A shell that somebody merely lost sight of goes on waiting.
                 () = output.closed() => return,
             };
-            let told = if leaves {
-                orders.send_replace(Order::Leave(code));
-                // Kubernetes: the exit code is that of the container, and attaching to it has succeeded.
-                0
-            } else {
-                code
-            };
-            drop(output.send(Piece::ExitCode(told)).await);
+            drop(output.send(Piece::ExitCode(code)).await);
         });
         Ok(pieces)
     }
 
-    /// Starts a container. It listens later, after the start time of its image. A repeated request for an attempt returns
-    /// the existing container.
-    pub fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
-        // One with a port is a server, whatever its pod says of restarts.
-        request.runs_once &= request.ports.is_empty();
-        let image = self.image(&request.image)?;
+    /// Starts a container. It listens later. A repeated request for an attempt returns the existing container.
+    pub async fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
+        let (plan, (image, program)) = (&self.inner.plan, self.image(&request.image)?);
         let same = |info: &cri::Container| {
             info.pod_uid == request.pod_uid && info.name == request.name && info.attempt == request.attempt
         };
         if let Some(running) = self.state().containers.values().find(|running| same(&running.info)) {
             return Ok(cri::StartContainerReply { container: Some(running.info.clone()), warnings: Vec::new() });
         }
-        let ip = request
-            .pod_ip
-            .parse()
-            .map_err(|_| Status::invalid_argument(format!("{:?} is not an address", request.pod_ip)))?;
-        let id = Uuid::new_v4().simple().to_string();
-        let contents = if image.nature == Nature::Server { Contents::Application } else { Contents::System };
-        let files = Files::new(self.inner.plan.places.clone(), &request.pod_uid, &request.name, &id, contents);
-        let read = |path: &str| files.text(path);
-        let chosen = program::choose(&image, &request, &read);
-        let warnings = warnings(&chosen, &image, &request, (ip, &read));
-        let second = Duration::from_nanos(u64::try_from(request.second_nanos).unwrap_or(0));
-        let pod = PodIdentity::of(&mut request, ip);
-        let network = Network::new(self.inner.plan.services.clone(), self.inner.plan.dialer.clone(), pod);
-        let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
-        let any_port = image.port.is_none().then(|| declared.unwrap_or(Image::USUAL_PORT));
+        let no_address = |_| Status::invalid_argument(format!("{:?} is not an address", request.pod_ip));
+        let ip = request.pod_ip.parse().map_err(no_address)?;
+        let network = Network::new(plan.services.clone(), plan.dialer.clone(), PodIdentity::of(&mut request, ip));
         let info = cri::Container {
-            id,
-            pod_uid: request.pod_uid,
-            pod_namespace: request.pod_namespace,
-            pod_name: request.pod_name,
-            pod_ip: request.pod_ip,
-            name: request.name,
-            image: request.image,
+            id: Uuid::new_v4().simple().to_string(),
+            pod_uid: request.pod_uid.clone(),
+            pod_namespace: request.pod_namespace.clone(),
+            pod_name: request.pod_name.clone(),
+            pod_ip: request.pod_ip.clone(),
+            name: request.name.clone(),
+            image: request.image.clone(),
             attempt: request.attempt,
             started_at: nanos_now(),
             exit: None,
         };
+        let farewell = Arc::new(Farewell { path: request.message_path.clone(), is_from_log: request.message_from_log });
+        let second = Duration::from_nanos(u64::try_from(request.second_nanos).unwrap_or(0));
         let (orders, receiver) = watch::channel(Order::Run);
-        let log = Arc::new(Log::new());
-        if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
-            // A real one would write whatever it needs. Of agnhost, everything is known.
-            files.open_up();
-        }
-        let place = Surroundings {
-            image: Arc::new(image),
-            network: network.with_any_port(any_port),
-            second,
-            environment: request.environment.into(),
-            files,
-            began: Instant::now(),
-            runs_once: request.runs_once,
-            meter: Arc::new(Meter::new(second, Instant::now())),
+        let places = plan.places.clone();
+        let Begun { body, log, meter, warnings, run } = match program {
+            Some(program) => {
+                self.forget_before(&info);
+                let siblings = self.real_ones(&request.pod_uid);
+                let wanted = Wanted { request, id: info.id.clone(), program, network, places, siblings };
+                Box::pin(self.begin_real(wanted, info.clone(), second, receiver)).await
+            }
+            None => {
+                let (simulated, program, warnings) = Simulated::of(request, &info.id, image, (network, places, second));
+                let (place, log) = (simulated.place.clone(), Arc::new(Log::new()));
+                let meter = place.meter.clone();
+                let container = app::Container { program, place, log: log.clone(), listeners: plan.listeners.clone() };
+                Begun {
+                    body: Body::Simulated(Box::new(simulated)),
+                    log,
+                    meter,
+                    warnings,
+                    run: app::run(container, receiver).boxed(),
+                }
+            }
         };
-        let waits = chosen.program == Program::Terminal;
-        let farewell = Arc::new(Farewell { path: request.message_path, is_from_log: request.message_from_log });
-        let running =
-            Running { info: info.clone(), orders, log: log.clone(), place: place.clone(), farewell, waits, task: None };
-        self.state().containers.insert(info.id.clone(), running);
-        let (containers, id) = (self.clone(), info.id.clone());
-        let listeners = self.inner.plan.listeners.clone();
-        let container = app::Container { program: chosen.program, place, log, listeners };
-        let task = tokio::spawn(async move {
-            let exit = app::run(container, receiver).await;
-            containers.ended(&id, exit);
-        });
-        if let Some(running) = self.state().containers.get_mut(&info.id) {
-            running.task = Some(task.abort_handle());
-        }
+        let (containers, id, mut state) = (self.clone(), info.id.clone(), self.state());
+        let task = Some(tokio::spawn(async move { containers.ended(&id, run.await) }).abort_handle());
+        state
+            .containers
+            .insert(info.id.clone(), Running { info: info.clone(), orders, log, meter, body, farewell, task });
         self.tell(&info);
         Ok(cri::StartContainerReply { container: Some(info), warnings })
+    }
+
+    /// Drops the files and the logs of a real container's attempts before the last one, which nobody can ask for.
+    fn forget_before(&self, new: &cri::Container) {
+        let is_old = |info: &cri::Container| {
+            (&info.pod_uid, &info.name) == (&new.pod_uid, &new.name) && info.attempt < new.attempt.saturating_sub(1)
+        };
+        for old in self.state().containers.values_mut().filter(|old| is_old(&old.info) && old.info.exit.is_some()) {
+            (old.body, old.log) = (Body::Gone(String::new()), Arc::new(Log::new()));
+            old.log.end();
+        }
+    }
+
+    /// Returns the real containers of a pod with their names, oldest first.
+    fn real_ones(&self, uid: &str) -> Vec<(String, Arc<Process>)> {
+        let state = self.state();
+        let mut of_pod: Vec<&Running> = state.containers.values().filter(|one| one.info.pod_uid == uid).collect();
+        of_pod.sort_by_key(|one| one.info.started_at);
+        let real = |one: &Running| {
+            if let Body::Real(real) = &one.body { Some((one.info.name.clone(), real.clone())) } else { None }
+        };
+        of_pod.into_iter().filter_map(real).collect()
+    }
+
+    async fn begin_real(
+        &self,
+        wanted: Wanted,
+        info: cri::Container,
+        second: Duration,
+        orders: watch::Receiver<Order>,
+    ) -> Begun {
+        let ports: Vec<u16> = wanted.request.ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect();
+        let mut warnings: Vec<String> = carried(
+            wanted.network.pod().address,
+            &ports,
+            "the pod is not reached there while a program of the machine has it",
+        )
+        .collect();
+        let keepers = self.inner.plan.keepers.clone();
+        let starting = tokio::task::spawn_blocking(move || {
+            process::start(keepers.as_deref().ok_or(std::io::ErrorKind::Unsupported)?, &wanted)
+        });
+        let started = starting.await.map_err(std::io::Error::other).flatten();
+        let (log, meter) = (Arc::new(Log::of_process()), Arc::new(Meter::new(second, Instant::now())));
+        let (body, run) = match started {
+            Ok(mut started) => {
+                warnings.append(&mut started.warnings);
+                let (log, meter, body) = (log.clone(), meter.clone(), Body::Real(started.process.clone()));
+                let losses = self.inner.plan.dialer.losses.clone();
+                (
+                    body,
+                    async move { started.run(orders, &log, &meter, &|line| losses.quote(&info, line)).await }.boxed(),
+                )
+            }
+            Err(error) => (Body::Gone(error.to_string()), std::future::ready(NOT_STARTED).boxed()),
+        };
+        Begun { body, log, meter, warnings, run }
     }
 
     /// Asks a container to end, and kills it after the grace period.
@@ -269,11 +324,21 @@ impl Containers {
         });
     }
 
+    /// A real container has ended when its processes have.
     fn kill(&self, id: &str) {
+        let is_real = |running: &&Running| matches!(running.body, Body::Real(_));
+        let told =
+            self.state().containers.get(id).filter(is_real).map(|running| running.orders.send_replace(Order::Kill));
+        if told.is_none() {
+            self.abort(id);
+        }
+    }
+
+    fn abort(&self, id: &str) {
         let task = self.state().containers.get_mut(id).and_then(|running| running.task.take());
         if let Some(task) = task {
             task.abort();
-            self.ended(id, Exit { code: KILLED });
+            self.ended(id, Exit::with(KILLED));
         }
     }
 
@@ -287,7 +352,7 @@ impl Containers {
             .map(|running| running.info.id.clone())
             .collect();
         for id in of_pod {
-            self.kill(&id);
+            self.abort(&id);
             self.state().containers.remove(&id);
         }
     }
@@ -300,24 +365,26 @@ impl Containers {
         }
     }
 
-    fn ended(&self, id: &str, Exit { code }: Exit) {
-        let reason = if code == 0 { "Completed" } else { "Error" }.to_owned();
+    fn ended(&self, id: &str, Exit { code, reason }: Exit) {
+        let reason = reason.unwrap_or(if code == 0 { "Completed" } else { "Error" }).to_owned();
         let finished_at = nanos_now();
         let runs = |running: &&mut Running| running.info.exit.is_none();
-        let parts =
-            |running: &mut Running| (running.log.clone(), running.place.files.clone(), running.farewell.clone());
-        let Some((log, files, farewell)) = self.state().containers.get_mut(id).filter(runs).map(parts) else { return };
+        let parts = |running: &mut Running| (running.log.clone(), running.body.clone(), running.farewell.clone());
+        let Some((log, body, farewell)) = self.state().containers.get_mut(id).filter(runs).map(parts) else { return };
         log.end();
         // Files are read while nobody waits for the state.
-        let message = farewell.message(code, &files, &log);
+        let written = match body {
+            Body::Simulated(simulated) => simulated.take_message(&farewell.path),
+            Body::Real(process) => process.take_message(),
+            Body::Gone(reason) => reason,
+        };
+        let message = farewell.message(code, &written, &log);
         let ended = self.state().containers.get_mut(id).filter(runs).map(|running| {
             running.info.exit = Some(cri::Exit { code, finished_at, reason, message });
             running.task = None;
             running.info.clone()
         });
-        let Some(info) = ended else { return };
-        files.clear();
-        self.tell(&info);
+        ended.inspect(|info| self.tell(info));
     }
 
     /// Returns the log of a container.
@@ -332,43 +399,14 @@ impl Containers {
     }
 }
 
-/// Says what is not as the pod of a container asks for.
-fn warnings(
-    chosen: &Chosen,
-    image: &Image,
-    request: &cri::StartContainerRequest,
-    (ip, read): (IpAddr, Read<'_>),
-) -> Vec<String> {
-    let ignored = chosen.ignored.as_ref().map(|command| match chosen.program {
-        Program::Command(..) if request.runs_once && !program::is_server(command) => {
-            format!("The command {command:?} {NOT_SIMULATED}")
-        }
-        _ => format!("The command {command:?} has no effect: simulated containers run as their image does"),
-    });
-    let hooks = request.hooks.iter().filter_map(|hook| program::unsimulated(&hook.command, image, read));
-    let hooks = hooks.map(|command| format!("The command {command:?} of a hook {NOT_SIMULATED}"));
-    let ports = match &chosen.program {
-        Program::Server(server) | Program::Command(_, Some(server)) => server.ports.as_slice(),
-        _ => &[],
-    };
-    let carried = ports.iter().filter_map(|port| {
-        let address = SocketAddr::new(ip, *port);
-        // Without a listener, the port is free again at once.
-        let bound = app::open(address).and_then(|socket| socket.local_addr()).ok()?;
-        match carrier(address) {
-            _ if bound == address => None,
-            Some(carrier) if bound == carrier => Some(refused(address, carrier)),
-            _ => Some(format!("Port {port} is taken: another one carries it, which the container's log names")),
-        }
-    });
-    ignored.into_iter().chain(hooks).chain(carried).collect()
-}
-
 fn nanos_now() -> i64 {
     i64::try_from(Timestamp::now().as_nanosecond()).unwrap_or(i64::MAX)
 }
 
-fn image_id(name: &str) -> String {
+fn image_id(name: &str, program: Option<&Installed>) -> String {
+    if let Some(path) = program.and_then(|program| program.command.first()) {
+        return format!("{PROCESS}{path}");
+    }
     let repository = name.split(':').next().unwrap_or(name);
     format!("docker.io/{repository}@sha256:{:064x}", fnv(name))
 }

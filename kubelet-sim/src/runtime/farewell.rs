@@ -1,11 +1,9 @@
 //! The message that a container leaves when it ends: a file, or the end of its log (Kubernetes: termination message).
 
-use super::files::Files;
 use super::log::Log;
-use super::value::readable;
 
 /// Kubernetes: the longest message, the longest that a log stands for, in bytes, and the number of its lines.
-const LONGEST: usize = 4_096;
+pub const LONGEST: usize = 4_096;
 const LONGEST_OF_LOG: usize = 2_048;
 const LINES_OF_LOG: usize = 80;
 
@@ -19,12 +17,10 @@ pub struct Farewell {
 }
 
 impl Farewell {
-    /// Returns the message of a container that has ended with this code.
-    pub fn message(&self, code: i32, files: &Files, log: &Log) -> String {
-        let written = files.seen_from("/").read(&self.path).map(|value| readable(&value.text).into_owned());
-        let written = written.unwrap_or_default();
+    /// Returns the message of a container that has ended with this code, and has this text in its file.
+    pub fn message(&self, code: i32, written: &str, log: &Log) -> String {
         if !written.is_empty() || code == 0 || !self.is_from_log {
-            return end_of(&written, LONGEST).to_owned();
+            return end_of(written, LONGEST).to_owned();
         }
         let lines: Vec<String> = log.after(0).0.into_iter().map(|line| line.text).collect();
         let last = lines.get(lines.len().saturating_sub(LINES_OF_LOG)..).unwrap_or_default();
@@ -39,7 +35,6 @@ fn end_of(text: &str, longest: usize) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::runtime::files::How;
 
     #[test]
     fn the_message_is_that_of_the_file_or_the_end_of_the_log() {
@@ -53,13 +48,9 @@ mod tests {
             ("", true, 0, ""),
             ("", false, 1, ""),
         ] {
-            let files = Files::alone();
-            files.seen_from("/").write("/dev/termination-log", How::Replace).unwrap().print(written);
             let farewell = Farewell { path: "/dev/termination-log".to_owned(), is_from_log };
-            assert_eq!(farewell.message(code, &files, &log), expected, "{written:?} {is_from_log} {code}");
+            assert_eq!(farewell.message(code, written, &log), expected, "{written:?} {is_from_log} {code}");
         }
-        let missing = Farewell { path: "/tmp/none".to_owned(), is_from_log: false };
-        assert_eq!(missing.message(1, &Files::alone(), &log), "");
     }
 
     #[test]

@@ -1,13 +1,17 @@
-//! The log of a container: its last lines, and a signal for new ones.
+//! The log of a container: its last lines, and a stream of those and of new ones.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
+use futures_util::{Stream, StreamExt, stream};
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
+use squall_proto::squall::cri::v1 as cri;
 use tokio::sync::watch;
 
-/// Maximum number of lines to keep.
+/// Maximum number of lines to keep, of a simulated container and of a real one.
 const KEPT: usize = 1_000;
+const KEPT_OF_PROCESS: usize = 8_192;
 /// Maximum length of the lines to keep.
 const KEPT_BYTES: usize = 1 << 20;
 
@@ -24,6 +28,8 @@ pub struct Line {
 #[derive(Debug)]
 pub struct Log {
     lines: Mutex<Lines>,
+    /// Maximum number of lines to keep.
+    most: usize,
     /// Number of lines so far, and whether the log has ended.
     count: watch::Sender<Count>,
 }
@@ -51,7 +57,12 @@ pub struct Count {
 impl Log {
     /// Creates an empty log.
     pub fn new() -> Self {
-        Self { lines: Mutex::default(), count: watch::Sender::default() }
+        Self { lines: Mutex::default(), most: KEPT, count: watch::Sender::default() }
+    }
+
+    /// Creates the log of a real program, which has more to say.
+    pub fn of_process() -> Self {
+        Self { most: KEPT_OF_PROCESS, ..Self::new() }
     }
 
     fn lines(&self) -> MutexGuard<'_, Lines> {
@@ -63,7 +74,7 @@ impl Log {
         let mut lines = self.lines();
         lines.bytes = lines.bytes.saturating_add(text.len());
         lines.kept.push_back(Line { at: Timestamp::now(), text });
-        while (lines.kept.len() > KEPT || lines.bytes > KEPT_BYTES)
+        while (lines.kept.len() > self.most || lines.bytes > KEPT_BYTES)
             && let Some(oldest) = lines.kept.pop_front()
         {
             lines.bytes = lines.bytes.saturating_sub(oldest.text.len());
@@ -110,9 +121,36 @@ impl Log {
     }
 }
 
+/// Returns the lines that a request asks for.
+pub fn lines(log: Arc<Log>, request: cri::LogsRequest) -> impl Stream<Item = cri::LogLine> {
+    let news = log.news();
+    // The lines and the position are read together, so that each later line is sent once.
+    let (lines, seen) = log.after(0);
+    let first = wanted(lines, &request);
+    let later = stream::unfold((log, news, seen), |(log, mut news, seen)| async move {
+        // An ended log whose last lines have been sent has no more.
+        news.wait_for(|count| count.lines > seen || count.ended).await.ok()?;
+        let (lines, next) = log.after(seen);
+        (next > seen).then_some((lines, (log, news, next)))
+    });
+    let later = if request.follow { later.left_stream() } else { stream::empty().right_stream() };
+    stream::iter(first).chain(later.flat_map(stream::iter)).map(line_to)
+}
+
+fn wanted(mut lines: Vec<Line>, request: &cri::LogsRequest) -> Vec<Line> {
+    lines.retain(|line| line.at.as_nanosecond() >= i128::from(request.since));
+    let tail = request.tail_lines.and_then(|tail| usize::try_from(tail).ok()).unwrap_or(usize::MAX);
+    lines.split_off(lines.len().saturating_sub(tail))
+}
+
+fn line_to(line: Line) -> cri::LogLine {
+    cri::LogLine { at: i64::try_from(line.at.as_nanosecond()).unwrap_or(i64::MAX), text: line.text }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
 
     #[test]
     fn only_the_last_lines_are_kept() {
@@ -144,5 +182,28 @@ mod tests {
         assert_eq!(log.after(0).0.len(), 4);
         log.write("x".repeat(KEPT_BYTES + 1));
         assert_eq!(log.after(0), (vec![], 10), "a line that is too long by itself is dropped too");
+    }
+
+    async fn texts(log: &Arc<Log>, request: cri::LogsRequest) -> Vec<String> {
+        lines(log.clone(), request).map(|line| line.text).collect().await
+    }
+
+    #[tokio::test]
+    async fn the_last_lines_are_told_and_those_to_come() {
+        let log = Arc::new(Log::new());
+        ["a", "b", "c"].iter().for_each(|text| log.write((*text).to_owned()));
+        let tail = cri::LogsRequest { tail_lines: Some(2), ..cri::LogsRequest::default() };
+        assert_eq!(texts(&log, tail).await, ["b", "c"]);
+        let future = cri::LogsRequest { since: i64::MAX, ..cri::LogsRequest::default() };
+        assert!(texts(&log, future).await.is_empty());
+        let follow = cri::LogsRequest { follow: true, ..cri::LogsRequest::default() };
+        let following = tokio::spawn({
+            let log = log.clone();
+            async move { texts(&log, follow).await }
+        });
+        log.write("d".to_owned());
+        log.end();
+        let told = tokio::time::timeout(Duration::from_secs(30), following).await.unwrap().unwrap();
+        assert_eq!(told, ["a", "b", "c", "d"]);
     }
 }

@@ -1,4 +1,4 @@
-//! The runtime of a node: containers that serve HTTP, and the service data plane, behind a Unix socket.
+//! The runtime of a node: containers, simulated or real, and the service data plane, behind a Unix socket.
 
 mod agnhost;
 mod app;
@@ -7,19 +7,18 @@ mod containers;
 mod dialer;
 mod farewell;
 mod files;
+mod gate;
 mod input;
-mod local;
 mod log;
-mod log_stream;
-mod losses;
 mod network;
-mod order;
 mod outlet;
+mod process;
 mod program;
 mod proxy;
 mod reviews;
 mod service;
 mod shell;
+mod simulated;
 mod site;
 mod streams;
 mod surroundings;
@@ -29,6 +28,7 @@ mod usage;
 mod value;
 mod variables;
 
+use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::Context;
@@ -41,15 +41,16 @@ use tokio_stream::wrappers::UnixListenerStream;
 
 use crate::catalogue::{Catalogue, Others};
 use crate::volumes::places::Places;
+use dialer::Losses;
 use dialer::{Dialer, Lines};
-use losses::Losses;
 use network::Services;
+use process::Keepers;
 use proxy::Retries;
 use service::RuntimeService;
 use tokio_util::sync::CancellationToken;
 
 pub use command::SIMULATED;
-pub use local::Local;
+pub use service::Local;
 
 /// How a runtime works.
 #[derive(Clone)]
@@ -57,13 +58,16 @@ pub struct Plan {
     catalogue: Arc<Catalogue>,
     dialer: Dialer,
     retries: Retries,
-    losses: Losses,
     /// The services that containers find.
     services: Services,
     /// One for each port that containers may listen on.
     listeners: Arc<Semaphore>,
     /// The folders with the files of containers.
     places: Places,
+    /// Starts real programs; `None` if there are to be none.
+    keepers: Option<Arc<Keepers>>,
+    /// The folder that their relative paths begin in.
+    program_folder: Arc<Path>,
 }
 
 impl Plan {
@@ -73,10 +77,16 @@ impl Plan {
         let others = if flags.strict_images { Others::Refuse } else { Others::Run };
         let catalogue = Arc::new(Catalogue::load(flags.images.as_deref())?.with_others(others));
         let listeners = Arc::new(Semaphore::new(Semaphore::MAX_PERMITS));
-        let dialer = Dialer { gateway, lines: Arc::new(|_| None) };
+        let dialer = Dialer { gateway, lines: Arc::new(|_| None), losses: Losses::open(flags.losses.as_deref())? };
         let (services, places) = (Services::default(), Places::of_cluster());
-        let losses = Losses::open(flags.losses.as_deref())?;
-        Ok(Self { catalogue, dialer, retries, losses, services, listeners, places })
+        let keepers = Keepers::of(flags.process_images).map(Arc::new);
+        let program_folder = flags.program_folder.as_deref().unwrap_or(Path::new(".")).into();
+        Ok(Self { catalogue, dialer, retries, services, listeners, places, keepers, program_folder })
+    }
+
+    /// Ends all real programs, and waits until they are gone.
+    pub fn end_programs(&self) {
+        self.keepers.iter().for_each(|keepers| keepers.end());
     }
 
     /// Returns the same plan for containers that may listen on so many ports together. Others run without listening.
@@ -113,6 +123,9 @@ async fn work(flags: RuntimeFlags, stopping: CancellationToken) -> anyhow::Resul
         .serve_with_incoming(UnixListenerStream::new(listener));
     tokio::select! {
         result = server => result.context("serving"),
-        () = stopping.cancelled() => Ok(()),
+        () = stopping.cancelled() => {
+            plan.end_programs();
+            Ok(())
+        }
     }
 }

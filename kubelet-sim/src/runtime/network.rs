@@ -12,6 +12,7 @@ use tokio::net::TcpStream;
 
 use super::dialer::Dialer;
 use super::proxy::rank;
+use crate::keeper::netlink::Transport;
 
 /// The services of the cluster. All nodes of a process share them.
 pub type Services = Arc<ArcSwap<cri::SetServicesRequest>>;
@@ -202,7 +203,7 @@ impl Network {
         };
         let address = fastrand::choice(addresses).ok_or(Connection::Unknown)?;
         let address = SocketAddr::new(address, port);
-        let Some(pods) = self.backends(address) else { return Ok((address, address)) };
+        let Some(pods) = self.backends(Transport::Tcp, address) else { return Ok((address, address)) };
         let pod = fastrand::choice(pods).ok_or(Connection::Refused(address))?;
         if pod.ip().is_loopback() { Ok((address, pod)) } else { Err(Connection::Outside) }
     }
@@ -217,19 +218,70 @@ impl Network {
     }
 
     /// Returns the pods behind a port of a service; `None` if the address is not that of a service.
-    fn backends(&self, address: SocketAddr) -> Option<Vec<SocketAddr>> {
+    fn backends(&self, transport: Transport, address: SocketAddr) -> Option<Vec<SocketAddr>> {
         let (text, services) = (address.ip().to_string(), self.services.load());
         let is_here = |at: &cri::Endpoint| at.address == text;
         let mut of_service = services.ports.iter().filter(|port| port.frontends.iter().any(is_here)).peekable();
         of_service.peek()?;
         let is_port = |at: &cri::Endpoint| is_here(at) && at.port == u32::from(address.port());
-        let Some(port) = of_service.find(|port| port.frontends.iter().any(is_port)) else { return Some(Vec::new()) };
+        let is_meant =
+            |port: &&cri::ServicePort| port.udp == (transport == Transport::Udp) && port.frontends.iter().any(is_port);
+        let Some(port) = of_service.find(is_meant) else { return Some(Vec::new()) };
         let pods = port.backends.iter().filter_map(socket_address);
         if port.client_affinity {
             return Some(pods.max_by_key(|pod| rank(self.pod.address, *pod)).into_iter().collect());
         }
         Some(pods.collect())
     }
+}
+
+/// The network as the gate of a real program uses it.
+impl Network {
+    /// The way to pods.
+    pub const fn dialer(&self) -> &Dialer {
+        &self.dialer
+    }
+
+    /// The services and their names, as they are now.
+    pub fn table(&self) -> Arc<cri::SetServicesRequest> {
+        self.services.load_full()
+    }
+
+    /// Returns where a connection or a datagram may go: to a pod of its service, or to its address in the cluster.
+    pub fn targets(&self, transport: Transport, address: SocketAddr) -> Vec<SocketAddr> {
+        let is_near = |at: &SocketAddr| matches!(at, SocketAddr::V4(at) if self.is_near(*at.ip()));
+        let Some(mut pods) = self.backends(transport, address) else {
+            return Some(address).filter(is_near).into_iter().collect();
+        };
+        // Apiservers are in the network of the services, also where nodes have one of their own.
+        pods.retain(|pod| is_near(pod) || share(pod.ip(), address.ip(), 16));
+        pods
+    }
+
+    /// Whether an address is in the network of the cluster's nodes. That of very many is wider.
+    pub fn is_near(&self, address: Ipv4Addr) -> bool {
+        let is_wide = matches!(address.octets(), [127, 128..=255, _, _]);
+        share(address.into(), self.pod.address, if is_wide { 11 } else { 16 })
+    }
+
+    /// Does some work whenever the lines between this pod and another address carry.
+    pub async fn between<T>(&self, other: IpAddr, work: impl Future<Output = T>) -> T {
+        match [self.pod.address, other].map(&*self.dialer.lines) {
+            [Some(own), Some(theirs)] => own.carry(theirs.carry(work)).await,
+            [Some(line), None] | [None, Some(line)] => line.carry(work).await,
+            [None, None] => work.await,
+        }
+    }
+
+    /// Whether one of these lines is cut.
+    pub fn is_cut_from(&self, other: IpAddr) -> bool {
+        [self.pod.address, other].into_iter().filter_map(&*self.dialer.lines).any(|line| line.is_cut())
+    }
+}
+
+/// Whether two addresses begin with so many of the same bits.
+fn share(one: IpAddr, other: IpAddr, bits: u32) -> bool {
+    matches!((one, other), (IpAddr::V4(one), IpAddr::V4(other)) if (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits)
 }
 
 /// Reads an address and its port.
@@ -268,10 +320,17 @@ fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
 impl Network {
     /// The network of a pod `p` that is alone in its cluster. The name `elsewhere` leads out of it.
     pub fn alone() -> Self {
-        let elsewhere =
-            cri::HostName { name: "elsewhere.default".to_owned(), addresses: vec!["elsewhere.invalid".to_owned()] };
+        let elsewhere = cri::HostName {
+            name: "elsewhere.default".to_owned(),
+            addresses: vec!["elsewhere.invalid".to_owned()],
+            ..Default::default()
+        };
         let table = cri::SetServicesRequest { names: vec![elsewhere], ..Default::default() };
-        let dialer = Dialer { gateway: squall_process::Gateway::default(), lines: Arc::new(|_| None) };
+        let dialer = Dialer {
+            gateway: squall_process::Gateway::default(),
+            lines: Arc::new(|_| None),
+            losses: Default::default(),
+        };
         let address = Ipv4Addr::new(127, 99, 0, 2).into();
         let (namespace, name) = ("default".to_owned(), "p".to_owned());
         let pod = PodIdentity { namespace, name, address, whole_name: String::new(), aliases: Vec::new() };
@@ -303,6 +362,7 @@ mod tests {
         let name = |name: &str, addresses: &[&str]| cri::HostName {
             name: name.to_owned(),
             addresses: addresses.iter().map(|address| (*address).to_owned()).collect(),
+            ..Default::default()
         };
         vec![
             name("db.shop", &["127.80.0.1"]),
@@ -346,7 +406,7 @@ mod tests {
             let (frontends, backends) = (vec![endpoint(1)], (2..9).map(endpoint).collect());
             let port = cri::ServicePort { frontends, backends, client_affinity, ..Default::default() };
             network.services.store(Arc::new(cri::SetServicesRequest { ports: vec![port], names: names() }));
-            network.backends(address).unwrap().len()
+            network.backends(Transport::Tcp, address).unwrap().len()
         });
         assert_eq!(counts, [7, 1]);
     }

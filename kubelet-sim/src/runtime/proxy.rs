@@ -17,7 +17,6 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::task::AbortHandle;
 
 use super::dialer::Dialer;
-use super::losses::Losses;
 use super::network::socket_address;
 
 const BACKLOG: u32 = 1_024;
@@ -73,7 +72,6 @@ pub struct Proxy {
     frontends: HashMap<SocketAddr, Frontend>,
     dialer: Dialer,
     retries: Retries,
-    losses: Losses,
 }
 
 struct Frontend {
@@ -89,16 +87,16 @@ impl Drop for Frontend {
 
 impl Proxy {
     /// Creates a proxy without listeners.
-    pub fn new(dialer: Dialer, retries: Retries, losses: Losses) -> Self {
+    pub fn new(dialer: Dialer, retries: Retries) -> Self {
         let retries = if Mutant::OneBackend.is_on() { Retries::None } else { retries };
-        Self { frontends: HashMap::new(), dialer, retries, losses }
+        Self { frontends: HashMap::new(), dialer, retries }
     }
 
     /// Applies the table: listens on each address with backends, and stops listening on all others. Returns the
     /// addresses that were not bound as asked, with the reason. Open connections stay open.
     pub fn set(&mut self, ports: &[cri::ServicePort]) -> Vec<cri::Unbound> {
         let mut wanted: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
-        for port in ports {
+        for port in ports.iter().filter(|port| !port.udp) {
             let backends: Vec<SocketAddr> = port.backends.iter().filter_map(socket_address).collect();
             for frontend in port.frontends.iter().filter_map(socket_address).filter(|_| !backends.is_empty()) {
                 let table = Table { backends: backends.clone(), client_affinity: port.client_affinity };
@@ -115,12 +113,7 @@ impl Proxy {
                     Ok((listener, problem)) => {
                         problem.into_iter().for_each(&mut not_as_asked);
                         let backends: Backends = Arc::new(ArcSwap::from_pointee(table));
-                        let accepting = accept(
-                            listener,
-                            backends.clone(),
-                            (self.dialer.clone(), self.losses.clone()),
-                            self.retries,
-                        );
+                        let accepting = accept(listener, backends.clone(), self.dialer.clone(), self.retries);
                         let task = tokio::spawn(accepting).abort_handle();
                         self.frontends.insert(address, Frontend { backends, task });
                     }
@@ -152,7 +145,7 @@ fn listen_or_carry(address: SocketAddr) -> std::io::Result<(TcpListener, Option<
     }
 }
 
-async fn accept(listener: TcpListener, backends: Backends, (dialer, losses): (Dialer, Losses), retries: Retries) {
+async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retries: Retries) {
     // A node port is at the address of its node.
     let here = listener.local_addr().ok().and_then(|address| (dialer.lines)(address.ip()));
     loop {
@@ -161,7 +154,7 @@ async fn accept(listener: TcpListener, backends: Backends, (dialer, losses): (Di
             if retries == Retries::None {
                 order.truncate(1);
             }
-            let (here, forwarding) = (here.clone(), forward((client, from), order, dialer.clone(), losses.clone()));
+            let (here, forwarding) = (here.clone(), forward((client, from), order, dialer.clone()));
             tokio::spawn(async move {
                 match here {
                     Some(line) => line.carry(forwarding).await,
@@ -174,12 +167,7 @@ async fn accept(listener: TcpListener, backends: Backends, (dialer, losses): (Di
 
 /// Forwards to the first backend that accepts. If none does, the client sees a reset: the nearest thing to a refusal that
 /// is left once its connection is accepted.
-async fn forward(
-    (mut client, from): (TcpStream, SocketAddr),
-    backends: Vec<SocketAddr>,
-    dialer: Dialer,
-    losses: Losses,
-) {
+async fn forward((mut client, from): (TcpStream, SocketAddr), backends: Vec<SocketAddr>, dialer: Dialer) {
     let limit = if backends.len() == 1 { CONNECT_ONLY } else { CONNECT };
     for backend in backends {
         if let Ok(Ok(mut server)) = tokio::time::timeout(limit, dialer.connect(backend)).await {
@@ -191,11 +179,11 @@ async fn forward(
                 None => copying.await,
             };
             if !matches!(answered, Ok((_, answer)) if answer > 0) {
-                losses.note(from, backend);
+                dialer.losses.note(from, backend);
             }
             return;
         }
-        losses.note(from, backend);
+        dialer.losses.note(from, backend);
     }
     // Best effort: without it, the client sees the end of the connection.
     drop(client.set_zero_linger());
@@ -238,8 +226,8 @@ mod tests {
         let table = Arc::new(ArcSwap::from_pointee(Table { backends, client_affinity: false }));
         let frontend = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = frontend.local_addr().unwrap();
-        let dialer = Dialer { gateway: Gateway::default(), lines: Arc::new(|_| None) };
-        tokio::spawn(accept(frontend, table, (dialer, Losses::default()), retries));
+        let dialer = Dialer { gateway: Gateway::default(), lines: Arc::new(|_| None), losses: Default::default() };
+        tokio::spawn(accept(frontend, table, dialer, retries));
         tokio::spawn(async move {
             loop {
                 let (mut stream, _) = alive.accept().await.unwrap();

@@ -1,16 +1,20 @@
-//! The runtime's gRPC service.
+//! The runtime's gRPC service, behind a socket or in the process of its kubelet.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use futures_util::stream::BoxStream;
+use futures_util::{FutureExt, StreamExt};
+use hyper::http;
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
-use squall_proto::squall::cri::v1::runtime_server::Runtime;
+use squall_proto::squall::cri::v1::runtime_server::{Runtime, RuntimeServer};
 use tokio::sync::{Mutex, mpsc};
 use tokio_stream::wrappers::{BroadcastStream, ReceiverStream};
+use tonic::body::Body;
 use tonic::{Request, Response, Status, Streaming};
+use tower::{BoxError, Service};
 
 use super::Plan;
 use super::containers::Containers;
@@ -27,7 +31,7 @@ pub struct RuntimeService {
 impl RuntimeService {
     /// Creates the service.
     pub fn new(plan: &Plan) -> Self {
-        let proxy = Mutex::new(Proxy::new(plan.dialer.clone(), plan.retries, plan.losses.clone()));
+        let proxy = Mutex::new(Proxy::new(plan.dialer.clone(), plan.retries));
         Self { containers: Containers::new(plan), proxy, services: plan.services.clone() }
     }
 
@@ -83,7 +87,7 @@ impl Runtime for RuntimeService {
         &self,
         request: Request<cri::StartContainerRequest>,
     ) -> Result<Response<cri::StartContainerReply>, Status> {
-        Ok(Response::new(self.containers.start(request.into_inner())?))
+        Ok(Response::new(self.containers.start(request.into_inner()).await?))
     }
 
     async fn stop_container(
@@ -118,7 +122,7 @@ impl Runtime for RuntimeService {
     async fn logs(&self, request: Request<cri::LogsRequest>) -> Result<Response<Self::LogsStream>, Status> {
         let request = request.into_inner();
         let log = self.containers.log(&request.id)?;
-        Ok(Response::new(super::log_stream::lines(log, request).map(Ok).boxed()))
+        Ok(Response::new(super::log::lines(log, request).map(Ok).boxed()))
     }
 
     async fn usage(&self, _: Request<cri::UsageRequest>) -> Result<Response<cri::UsageReply>, Status> {
@@ -133,5 +137,29 @@ impl Runtime for RuntimeService {
         self.services.store(table.clone());
         let unbound = self.proxy.lock().await.set(&table.ports);
         Ok(Response::new(cri::SetServicesReply { unbound }))
+    }
+}
+
+/// A runtime that is called and not connected to. Its containers end with it.
+pub struct Local {
+    service: Arc<RuntimeService>,
+}
+
+impl Local {
+    /// Starts a runtime without containers.
+    pub fn new(plan: &Plan) -> Self {
+        Self { service: Arc::new(RuntimeService::new(plan)) }
+    }
+
+    /// Answers a call.
+    pub fn answer(&self, request: http::Request<Body>) -> BoxFuture<'static, Result<http::Response<Body>, BoxError>> {
+        let answer = RuntimeServer::from_arc(self.service.clone()).call(request);
+        answer.map(|answer| answer.map_err(|never| match never {})).boxed()
+    }
+}
+
+impl Drop for Local {
+    fn drop(&mut self) {
+        self.service.end();
     }
 }

@@ -1,6 +1,7 @@
 //! How much a container uses: processor time for each request, counted in windows of the cluster's time, and a little
 //! besides. Each window begins where the last one ended, and the first one with the container.
 
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use parking_lot::{Mutex, MutexGuard};
@@ -11,7 +12,7 @@ use tokio::time::Instant;
 const SECONDS: u32 = 15;
 /// What a container uses without requests, in billionths of a processor.
 const IDLE_NANOS: u128 = 1_000_000;
-/// The memory of each container.
+/// The memory of a simulated container.
 const MEMORY_BYTES: i64 = 32 << 20;
 
 /// Counts the processor time of a container.
@@ -19,6 +20,7 @@ pub struct Meter {
     began: Instant,
     window: Duration,
     counted: Mutex<Counted>,
+    memory: AtomicI64,
 }
 
 #[derive(Debug, Default)]
@@ -44,13 +46,23 @@ impl Counted {
 impl Meter {
     /// Begins to count, in a cluster whose seconds last so long.
     pub fn new(second: Duration, now: Instant) -> Self {
-        Self { began: now, window: second.saturating_mul(SECONDS), counted: Mutex::default() }
+        Self {
+            began: now,
+            window: second.saturating_mul(SECONDS),
+            counted: Mutex::default(),
+            memory: MEMORY_BYTES.into(),
+        }
     }
 
     /// Adds what a request costs.
     pub fn add(&self, cost: Duration, now: Instant) {
         let mut counted = self.counted(now);
         counted.used = counted.used.saturating_add(cost);
+    }
+
+    /// Notes how many bytes of memory a real container has now.
+    pub fn note_memory(&self, bytes: u64) {
+        self.memory.store(i64::try_from(bytes).unwrap_or(i64::MAX), Ordering::Relaxed);
     }
 
     fn counted(&self, now: Instant) -> MutexGuard<'_, Counted> {
@@ -76,7 +88,7 @@ impl Meter {
             measured_at: container.started_at.saturating_add(nanos(until)),
             window_nanos: nanos(window),
             cpu_nanos: nanos(of_requests.saturating_add(IDLE_NANOS)),
-            memory_bytes: MEMORY_BYTES,
+            memory_bytes: self.memory.load(Ordering::Relaxed),
         })
     }
 }

@@ -37,6 +37,10 @@ pub struct Mount {
     pub filled: Filled,
     /// Whether a real one would be kept in memory.
     pub is_in_memory: bool,
+    /// The size of an empty volume that names one.
+    pub bytes: Option<u64>,
+    /// Whether it is a file if it has to be made.
+    pub is_file: bool,
 }
 
 /// The writer of a volume's files.

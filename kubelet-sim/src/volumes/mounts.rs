@@ -8,7 +8,7 @@ use super::bundle::{Bundle, Filled, Mount, place, plain};
 use super::payload::{Made, Payload, part};
 use super::places;
 use super::sources::{claim_of, mounted};
-use crate::environment::expand_with;
+use crate::environment::{expand_with, whole};
 
 /// A volume that is ready to be mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +23,10 @@ pub struct Ready {
     pub is_read_only: bool,
     /// Whether a real one would be kept in memory.
     pub is_in_memory: bool,
+    /// The size of an empty volume that names one.
+    pub bytes: Option<u64>,
+    /// Whether it is a file if it has to be made.
+    pub is_file: bool,
     /// Its files, if the kubelet fills it.
     pub payload: Payload,
 }
@@ -65,14 +69,16 @@ fn folder_of(made: Made<'_>, volume: &Volume, node: &str) -> Result<Ready, Strin
         return Ok(Ready { is_read_only, ..ready(folder, Filled::Containers) });
     }
     if let Some(empty) = &source.empty_dir {
-        return Ok(Ready { is_in_memory: empty.medium == "Memory", ..ready(own(), Filled::Containers) });
+        let bytes = empty.size_limit.as_ref().and_then(whole);
+        return Ok(Ready { is_in_memory: empty.medium == "Memory", bytes, ..ready(own(), Filled::Containers) });
     }
     if let Some(host) = &source.host_path {
         // Containers write there too, and may have left links on the way.
         let inside = plain(&host.path);
         let is_new = host.r#type.as_deref() == Some("DirectoryOrCreate") && is_temporary(&inside);
         let filled = if is_new { Filled::Containers } else { Filled::Others };
-        return Ok(Ready { inside, ..ready(places::of_node(node), filled) });
+        let is_file = matches!(host.r#type.as_deref(), Some("File" | "FileOrCreate"));
+        return Ok(Ready { inside, is_file, ..ready(places::of_node(node), filled) });
     }
     if let Some(server) = &source.nfs {
         let name = format!("{}{}", server.server, plain(&server.path));
@@ -88,7 +94,7 @@ fn is_temporary(path: &str) -> bool {
 
 fn ready(folder: String, filled: Filled) -> Ready {
     let (inside, payload) = (String::new(), Payload::new());
-    Ready { folder, inside, filled, is_read_only: false, is_in_memory: false, payload }
+    Ready { folder, inside, filled, is_read_only: false, is_in_memory: false, bytes: None, is_file: false, payload }
 }
 
 /// Returns the persistent volume behind a claim.
@@ -145,6 +151,8 @@ pub fn mounts(
             is_read_only: mount.read_only || volume.is_read_only,
             filled: volume.filled,
             is_in_memory: volume.is_in_memory,
+            bytes: volume.bytes,
+            is_file: volume.is_file,
         });
     }
     Ok(mounted)

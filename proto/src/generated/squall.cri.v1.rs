@@ -171,6 +171,37 @@ pub struct StartContainerRequest {
     /// The lines that its pod adds to the hosts file.
     #[prost(message, repeated, tag = "19")]
     pub host_aliases: ::prost::alloc::vec::Vec<HostAlias>,
+    /// Absent if its image is simulated.
+    #[prost(message, optional, tag = "20")]
+    pub process: ::core::option::Option<Process>,
+}
+/// The settings of a container that only a real process has a use for.
+#[derive(Clone, PartialEq, ::prost::Message)]
+pub struct Process {
+    /// Whether it has a terminal.
+    #[prost(bool, tag = "1")]
+    pub tty: bool,
+    /// Whether its input ends with the first one who attaches to it.
+    #[prost(bool, tag = "2")]
+    pub stdin_once: bool,
+    /// The limit of its memory; 0 for none.
+    #[prost(uint64, tag = "3")]
+    pub memory_bytes: u64,
+    #[prost(uint32, tag = "4")]
+    pub user: u32,
+    #[prost(uint32, tag = "5")]
+    pub group: u32,
+    #[prost(string, tag = "6")]
+    pub host_name: ::prost::alloc::string::String,
+    /// The text of its resolv.conf.
+    #[prost(string, tag = "7")]
+    pub resolver: ::prost::alloc::string::String,
+    /// The kernel parameters of its pod.
+    #[prost(message, repeated, tag = "8")]
+    pub sysctls: ::prost::alloc::vec::Vec<Variable>,
+    /// The container whose processes it sees; empty for none.
+    #[prost(string, tag = "9")]
+    pub target: ::prost::alloc::string::String,
 }
 /// A line of a hosts file.
 #[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
@@ -292,9 +323,12 @@ pub struct ServicePort {
     /// Sends each client to the same backend every time.
     #[prost(bool, tag = "4")]
     pub client_affinity: bool,
+    /// Whether it carries datagrams, and no connections.
+    #[prost(bool, tag = "5")]
+    pub udp: bool,
 }
 /// A name that the cluster's DNS knows.
-#[derive(Clone, PartialEq, Eq, Hash, ::prost::Message)]
+#[derive(Clone, PartialEq, ::prost::Message)]
 pub struct HostName {
     /// Without the domain of services: "web.default", "db-0.db.default".
     #[prost(string, tag = "1")]
@@ -302,6 +336,12 @@ pub struct HostName {
     /// Its addresses, or the name of another host that it stands for.
     #[prost(string, repeated, tag = "2")]
     pub addresses: ::prost::alloc::vec::Vec<::prost::alloc::string::String>,
+    /// The ports of a service that have names: "\_http.\_tcp".
+    #[prost(btree_map = "string, uint32", tag = "3")]
+    pub ports: ::prost::alloc::collections::BTreeMap<
+        ::prost::alloc::string::String,
+        u32,
+    >,
 }
 #[derive(Clone, PartialEq, ::prost::Message)]
 pub struct SetServicesRequest {

@@ -1,11 +1,10 @@
 //! The crash lab as a user runs it: scenarios, faults by hand, the demo, the soak, and tests of manifests.
 
 mod chaos;
-mod demo;
 mod manifests;
 mod planted;
 mod scenarios;
-mod soak;
+mod stories;
 
 use tokio::sync::Mutex;
 

@@ -121,3 +121,32 @@ async fn a_file_that_cannot_be_read_fails_the_test_of_the_others() {
     let output = Ctl::in_folder(folder.path()).unwrap().run("test good.yaml torn.yaml").await.unwrap();
     assert!(output.code == 1 && output.stdout.contains("REFUSED  torn.yaml: "), "{output:?}");
 }
+
+#[tokio::test]
+async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
+    let _alone = ALONE.lock().await;
+    let (folder, examples) =
+        (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes"));
+    let built = std::process::Command::new("clippy-driver")
+        .args(["--edition=2024", "-Dwarnings", "-o", "web", &format!("{examples}/server.rs")])
+        // It is no part of the workspace, and has the usual lints.
+        .env("CLIPPY_CONF_DIR", folder.path())
+        .current_dir(folder.path())
+        .status();
+    assert!(built.unwrap().success());
+    let annotated = "metadata: {labels: {app: web}, annotations: {squall.dev/process: ./web}}";
+    let manifest = std::fs::read_to_string(format!("{examples}/web.yaml")).unwrap();
+    let manifest = manifest.replace("process:./web", "shop/web:1").replace("metadata: {labels: {app: web}}", annotated);
+    // A program without a handler for SIGTERM is killed in the end.
+    let manifest = manifest.replace("      containers:", "      terminationGracePeriodSeconds: 5\n      containers:");
+    std::fs::write(folder.path().join("web.yaml"), manifest).unwrap();
+    let output =
+        Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only rollout --report out.html").await.unwrap();
+    assert!(output.code == 1 && output.stdout.contains("new pods get requests before they listen"), "{output:?}");
+    assert!(
+        output.stdout.lines().any(|line| line.contains(" | ") && line.ends_with(": filling the cache")),
+        "{output:?}"
+    );
+    let page = std::fs::read_to_string(folder.path().join("out.html")).unwrap();
+    assert!(page.contains("» a user sees: ") && page.contains("s  listening"));
+}

@@ -2,13 +2,13 @@
 
 mod autoscaler;
 mod claims;
-mod daemon_set;
 mod deletion;
 mod field_bugs;
 mod files;
 mod job;
 mod machinery;
 mod placement;
+mod programs;
 mod quota;
 mod returning_node;
 mod rolling_update;

@@ -1,9 +1,71 @@
-//! Tests what ties a pod to its node: only a binding, which also tells the pod where it is.
+//! Tests on which nodes pods run: those that the scheduler places, and those of a DaemonSet.
+
+#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
 
 use serde_json::json;
 use squall_api::core::v1::{Node, Pod};
+use squall_api::kinds::is_pod_ready;
 use squall_client::Api;
+use squall_cluster::{MemberName, Role};
 use squall_tests::{Lab, holds, wait_for};
+
+const AGENT: &str = "
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: {name: agent}
+spec:
+  selector: {matchLabels: {app: agent}}
+  template:
+    metadata: {labels: {app: agent}}
+    spec: {containers: [{name: nodejs, image: 'luksa/kubia:v1'}]}
+";
+
+/// Waits until there is one ready pod with this image on each of these nodes, and no other.
+async fn covered(lab: &Lab, nodes: &[&str], image: &str) {
+    let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
+    let expected: Vec<String> = nodes.iter().map(|node| format!("{node} {image} true")).collect();
+    wait_for("a pod on each node", || async {
+        let pods = pods.list("", "").await.map_err(|error| error.to_string())?;
+        let seen = |pod: &Pod| {
+            let image = pod.spec.containers.first().map_or("", |container| &container.image);
+            format!("{} {image} {}", pod.spec.node_name, is_pod_ready(pod))
+        };
+        let mut seen: Vec<String> = pods.iter().map(seen).collect();
+        seen.sort();
+        holds(seen == expected, seen.join(", "))
+    })
+    .await
+    .unwrap();
+}
+
+#[tokio::test]
+async fn a_daemon_set_covers_the_nodes_and_follows_them() {
+    let mut lab = Lab::of(1, 1, 3).await.unwrap();
+    let ctl = lab.ctl().unwrap();
+    let done = "daemon set \"agent\" successfully rolled out\n";
+    for version in ["v1", "v2"] {
+        let agent = AGENT.replace("kubia:v1", &format!("kubia:{version}"));
+        let applied = ctl.run_with("apply -f -", &agent).await.unwrap();
+        assert_eq!(applied.code, 0, "{applied:?}");
+        let status = ctl.succeed("rollout status daemonset/agent").await.unwrap();
+        assert!(status.stdout.ends_with(done), "{status:?}");
+        covered(&lab, &["node-0", "node-1", "node-2"], &format!("luksa/kubia:{version}")).await;
+    }
+
+    let lost = [Role::Kubelet, Role::Runtime].map(|role| MemberName { role, index: 2 });
+    lab.cluster.kill_all(&lost).unwrap();
+    ctl.succeed("delete node node-2").await.unwrap();
+    covered(&lab, &["node-0", "node-1"], "luksa/kubia:v2").await;
+    wait_for("the lost node not to count", || async {
+        let desired = ctl.succeed("get daemonset agent -o jsonpath={.status.desiredNumberScheduled}").await.unwrap();
+        holds(desired.stdout == "2", desired.stdout)
+    })
+    .await
+    .unwrap();
+
+    lost.iter().for_each(|member| lab.cluster.start(*member).unwrap());
+    covered(&lab, &["node-0", "node-1", "node-2"], "luksa/kubia:v2").await;
+}
 
 const PODS: &str = "
 {apiVersion: v1, kind: Pod, metadata: {name: chosen}, spec: {

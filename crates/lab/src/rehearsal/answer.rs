@@ -13,7 +13,7 @@ use super::app::App;
 use super::question::Question;
 use super::script::end_of;
 use super::stack::Stack;
-use crate::stage::Record;
+use crate::stage::{ProgramLog, Record};
 
 /// The result of a rollout that exceeds its deadline and still succeeds.
 pub const OVERDUE: &str = "ProgressDeadlineExceeded: a rollout that is only slow counts as failed";
@@ -79,6 +79,9 @@ pub struct Cause {
     /// When that was in the run.
     #[serde(with = "squall_api::duration")]
     pub at: Duration,
+    /// The last lines of the pod that lost it, if that runs a real program.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub log: Vec<String>,
 }
 
 /// Where an answer comes from.
@@ -186,7 +189,7 @@ fn answer(
         app: app.title.clone(),
         requests: arm.requests.all.iter().filter(|request| within(request.at)).count(),
         lost: failures.len(),
-        causes: causes(&failures),
+        causes: causes(&failures, &record.logs),
         stuck,
         together: are_together(nodes, question),
         pods: before,
@@ -216,7 +219,7 @@ fn undrained(record: &Record, app: &App, question: &Question) -> Vec<String> {
 }
 
 /// Sums failed requests up by what broke them.
-fn causes(failures: &[&FailedRequest]) -> Vec<Cause> {
+fn causes(failures: &[&FailedRequest], logs: &[ProgramLog]) -> Vec<Cause> {
     let mut causes: BTreeMap<Breaker, Cause> = BTreeMap::new();
     for failure in failures {
         let cause = causes.entry(failure.breaker).or_insert_with(|| Cause {
@@ -225,6 +228,7 @@ fn causes(failures: &[&FailedRequest]) -> Vec<Cause> {
             first: failure.charged_to.clone(),
             error: failure.error.clone(),
             at: failure.at,
+            log: ProgramLog::until(logs, failure),
         });
         cause.lost += 1;
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value};
 
 use super::back_ends;
-use super::behaviour::behaviour;
+use super::behaviour::{PROCESS, PROCESS_IMAGE, behaviour};
 use super::question::autoscaler;
 use super::stack::{Part, Stack};
 use crate::scenario::Rolled;
@@ -193,9 +193,18 @@ impl App {
     /// Returns its image without the tag.
     #[must_use]
     pub fn repository(&self) -> &str {
-        let folder = self.image.rfind('/').map_or(0, |slash| slash + 1);
+        let folder = self
+            .image
+            .rfind('/')
+            .map_or(if self.image.starts_with(PROCESS_IMAGE) { PROCESS_IMAGE.len() } else { 0 }, |slash| slash + 1);
         let tag = self.image.get(folder..).and_then(|last| last.find([':', '@']));
         tag.and_then(|tag| self.image.get(..folder + tag)).unwrap_or(&self.image)
+    }
+
+    /// Whether its image is a real program.
+    #[must_use]
+    pub fn is_real(&self) -> bool {
+        self.image.starts_with(PROCESS_IMAGE) || self.behaviour.contains_key(PROCESS)
     }
 
     /// Returns a field of its workload.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use serde_json::{Map, Value};
-use squall_api::duration;
+use serde_json::{Map, Value, json};
+use squall_api::{duration, manifest};
 
 use super::stack::Part;
 
@@ -12,8 +12,12 @@ use super::stack::Part;
 pub const PROBES_NEED: &str = "squall.dev/probes-need";
 /// The lab is so many times as fast as a real cluster.
 pub const FAST: u32 = 10;
+/// The field of an image with its real program, and the beginning of the name of such an image.
+pub const PROCESS: &str = "process";
+pub const PROCESS_IMAGE: &str = "process:";
 /// The annotations, each with the field of an image that it sets (`docs/images.md`).
-const ANNOTATIONS: [(&str, &str); 4] = [
+const ANNOTATIONS: [(&str, &str); 5] = [
+    ("squall.dev/process", PROCESS),
     ("squall.dev/starts-in", "startTime"),
     ("squall.dev/answers-in", "answerTime"),
     ("squall.dev/on-sigterm", "shutdown"),
@@ -31,6 +35,10 @@ pub fn behaviour(workload: &Part) -> Result<Map<String, Value>, String> {
     for (annotation, field) in ANNOTATIONS {
         let Some(text) = texts.get(annotation) else { continue };
         let value = match field {
+            PROCESS if text.trim_start().starts_with('{') => {
+                manifest::typed(text).map_err(|problem| format!("{annotation}: {problem}"))?
+            }
+            PROCESS => json!({"command": [text.trim()]}),
             "probesNeed" => text.split(',').map(str::trim).filter(|service| !service.is_empty()).collect(),
             "shutdown" if ENDINGS.contains(text) => Value::from(*text),
             "shutdown" => return Err(format!("{annotation}: {text:?} is none of {}", ENDINGS.join(", "))),
@@ -51,7 +59,6 @@ fn shortened(time: Duration) -> Duration {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
     use squall_api::place::Place;
 
     use super::*;

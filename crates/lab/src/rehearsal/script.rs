@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::app::App;
-use super::behaviour::FAST;
+use super::behaviour::{FAST, PROCESS};
 use super::question::{Question, autoscaler};
 use super::stack::{Part, Stack, text};
 use crate::scenario::Rolled;
@@ -111,7 +111,12 @@ fn images(stack: &Stack, apps: &[App], questions: &[&Question]) -> Vec<Value> {
         let mut image = app.behaviour.clone();
         image.extend(what.clone());
         image.insert("name".to_owned(), format!("{}:{tag}", app.repository()).into());
-        image.insert("like".to_owned(), app.image.clone().into());
+        if app.is_real() && !what.is_empty() {
+            // Nobody has a broken version of the program, so a simulated one stands for that.
+            image.remove(PROCESS);
+        } else {
+            image.insert("like".to_owned(), app.image.clone().into());
+        }
         Value::Object(image)
     };
     let versions = questions.iter().flat_map(|question| &question.versions);
@@ -120,8 +125,9 @@ fn images(stack: &Stack, apps: &[App], questions: &[&Question]) -> Vec<Value> {
     let next = questions.iter().flat_map(|question| {
         apps.iter().map(move |app| {
             // A start that is as short as the nodes' delay would lose requests in one run, and none in the next.
-            let is_unasked =
-                app.container_field(stack, "/readinessProbe").is_none() && !app.behaviour.contains_key(START);
+            let is_unasked = app.container_field(stack, "/readinessProbe").is_none()
+                && !app.behaviour.contains_key(START)
+                && !app.is_real();
             of_app(
                 app,
                 &next_of(question),

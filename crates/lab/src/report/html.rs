@@ -118,6 +118,7 @@ pub(super) fn section(record: &Record) -> String {
             (faults(record))
             (invariants_of(verdict, record.journal.as_deref()))
             (failed_requests(record))
+            (logs(record))
             (notes(record))
         }
     };
@@ -318,6 +319,24 @@ fn failed_requests(record: &Record) -> Markup {
                 }
             }
             @if failed.len() > LISTED { p.meta { "and " (failed.len() - LISTED) " more" } }
+        }
+    }
+}
+
+/// The log of each real program, with the requests that its pod has lost among the lines.
+fn logs(record: &Record) -> Markup {
+    html! {
+        @if !record.logs.is_empty() { h2 { "Logs of the programs" } }
+        @for log in &record.logs {
+            @let failures = record.arms.iter().flat_map(|arm| &arm.requests.failures);
+            @let lost: Vec<_> = failures.filter(|failure| failure.pod_ip == Some(log.address)).collect();
+            @let seen = lost.iter().take(LISTED).map(|failure| (failure.at, format!("» a user sees: {}", failure.error)));
+            @let own = log.lines.iter().skip(log.lines.len().saturating_sub(LISTED)).map(|line| (line.at, line.text.clone()));
+            @let lines = { let mut lines: Vec<_> = own.chain(seen).collect(); lines.sort_by_key(|(at, _)| *at); lines };
+            details {
+                summary { (log.pod) ", " (log.container) ": " (lost.len()) " requests lost" }
+                pre { @for (at, text) in &lines { (format!("{:7.2} s  {text}\n", at.as_secs_f64())) } }
+            }
         }
     }
 }

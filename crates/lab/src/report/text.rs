@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::series::{self, series};
-use crate::stage::Record;
+use crate::stage::{ProgramLog, Record};
 use squall_referee::evidence::ArmRecord;
 
 /// The width of the timeline.
@@ -73,6 +73,12 @@ fn of_arm(record: &Record, arm: &ArmRecord) -> Vec<String> {
             requests.p99_ms,
             requests.slowest_ms
         ));
+    }
+    if let Some((first, log)) =
+        requests.failures.iter().map(|one| (one, ProgramLog::until(&record.logs, one))).find(|(_, log)| !log.is_empty())
+    {
+        lines.push(format!("  lost at {:.2} s ({}), and its pod wrote:", first.at.as_secs_f64(), first.error));
+        lines.extend(log.iter().map(|line| format!("    {line}")));
     }
     lines
 }

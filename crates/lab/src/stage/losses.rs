@@ -1,12 +1,18 @@
-//! Which pod lost a request, as the nodes have noted it.
+//! Which pod lost a request, and what its program wrote, as the nodes have noted it.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
 use std::path::Path;
-use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
 use squall_checkers::traffic::Request;
+use squall_cluster::LOSSES;
+use squall_referee::evidence::FailedRequest;
+
+/// So many lines of a program stand beside a request that it has lost, the last of them from so long afterwards.
+const QUOTED: usize = 4;
+const AFTERWARDS: Duration = Duration::from_millis(50);
 
 /// A connection that a pod did not answer, as a node notes it.
 #[derive(Deserialize)]
@@ -49,10 +55,76 @@ impl Losses {
     }
 }
 
+/// The lines of a real program in a pod, with its signals and its ends.
+#[derive(Debug, Clone, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct ProgramLog {
+    /// The name of the pod.
+    pub pod: String,
+    /// The name of the container.
+    pub container: String,
+    /// The address of the pod.
+    pub address: IpAddr,
+    /// The lines, oldest first.
+    pub lines: Vec<ProgramLine>,
+}
+
+/// A line of a real program.
+#[derive(Debug, Clone, Serialize)]
+pub struct ProgramLine {
+    /// When it was written, since the start of the recording.
+    #[serde(with = "squall_api::duration")]
+    pub at: Duration,
+    /// Its text.
+    pub text: String,
+}
+
+/// Such a line, as a node notes it.
+#[derive(Deserialize)]
+struct Quote {
+    at: u64,
+    pod: String,
+    container: String,
+    address: IpAddr,
+    text: String,
+}
+
+impl ProgramLog {
+    /// Reads the logs of a cluster whose recording has lasted so long, in the order of their first lines.
+    pub(super) fn read(cluster: &Path, played: Duration) -> Vec<Self> {
+        let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(played);
+        let text = std::fs::read_to_string(cluster.join(LOSSES).with_file_name("programs.jsonl")).unwrap_or_default();
+        let (mut logs, mut places) = (Vec::new(), HashMap::new());
+        for Quote { at, pod, container, address, text } in
+            text.lines().filter_map(|line| serde_json::from_str(line).ok())
+        {
+            let place = *places.entry((address, pod.clone(), container.clone())).or_insert_with(|| {
+                logs.push(Self { pod, container, address, lines: Vec::new() });
+                logs.len() - 1
+            });
+            logs[place].lines.push(ProgramLine { at: Duration::from_micros(at).saturating_sub(start), text });
+        }
+        logs
+    }
+
+    /// Returns the last lines of the programs in the pod that lost a request, until just after that.
+    #[must_use]
+    pub fn until(logs: &[Self], failure: &FailedRequest) -> Vec<String> {
+        let (end, mut lines) = (failure.at + failure.took + AFTERWARDS, Vec::new());
+        let of_pod = logs.iter().filter(|log| Some(log.address) == failure.pod_ip);
+        for log in of_pod {
+            let mut written: Vec<_> = log.lines.iter().take_while(|line| line.at <= end).collect();
+            // A pod that listens late has written nothing yet.
+            written.extend(log.lines.first().filter(|_| written.is_empty()));
+            let last = written.iter().skip(written.len().saturating_sub(QUOTED));
+            lines.extend(last.map(|line| format!("{:.2} s {}: {}", line.at.as_secs_f64(), log.pod, line.text)));
+        }
+        lines
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

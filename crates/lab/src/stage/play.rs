@@ -21,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::arm::ArmStage;
 use super::faults::Order;
+use super::losses::ProgramLog;
 use super::record::Record;
 use super::shared::{OutOfTime, Users};
 use super::state::{Audience, Stage};
@@ -104,6 +105,7 @@ async fn recorded(scenario: &Scenario, options: &RunOptions, audience: Audience)
         faults,
         lanes: seen.lanes,
         notes,
+        logs: ProgramLog::read(&options.folder.join("cluster"), stage.now()),
         history,
     })
 }
@@ -193,16 +195,12 @@ async fn start_cluster(scenario: &Scenario, run: &RunOptions) -> anyhow::Result<
         crowd: false,
         timing: run.timing,
         images: scenario.catalogue(&run.folder)?,
-        strict_images: false,
         links: shape.links,
         retry_backends: shape.retry_backends,
         late_services: shape.late_services,
         losses: true,
-        journal: true,
-        read_only: false,
-        without: Vec::new(),
-        suite: None,
         mutant: run.mutant.clone(),
+        ..Options::default()
     };
     let mut cluster = Cluster::create(&run.folder.join("cluster"), options, Lifetime::Attached)?;
     cluster.start_all()?;

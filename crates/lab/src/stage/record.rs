@@ -10,7 +10,7 @@ use squall_referee::evidence::{ArmRecord, FailedRequest, FaultRecord, Lane, Requ
 use squall_referee::history::History;
 use squall_referee::verdict::Verdict;
 
-use super::losses::Losses;
+use super::losses::{Losses, ProgramLog};
 
 /// The result of running a scenario.
 #[derive(Debug, Serialize)]
@@ -45,6 +45,9 @@ pub struct Record {
     pub lanes: Vec<Lane>,
     /// The notes, in order.
     pub notes: Vec<Note>,
+    /// The logs of real programs.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub logs: Vec<ProgramLog>,
     /// The journal of an apiserver, if the cluster's folder was kept.
     pub journal: Option<PathBuf>,
     /// Every recorded change of the store.

@@ -25,7 +25,7 @@ mod words;
 
 pub use apiserver::ApiserverFlags;
 pub use cidr::Cidr;
-pub use containers::ContainerFlags;
+pub use containers::{ContainerFlags, ProcessImages};
 pub use controller_manager::{ControllerManagerFlags, LEASE};
 pub use fault::FaultFlags;
 pub use founder::Founder;

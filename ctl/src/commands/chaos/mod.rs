@@ -1,11 +1,10 @@
 //! `squall chaos`: runs scenarios that break clusters on purpose, and reports the results.
 
-mod merge;
 mod outputs;
 mod random;
-mod replay;
+mod results;
 
-pub use replay::PATIENCE as START_OF_REPLAY;
+pub use results::PATIENCE as START_OF_REPLAY;
 
 use std::path::Path;
 
@@ -35,8 +34,8 @@ pub async fn run(command: ChaosCommand) -> Result<(), Failure> {
         ChaosCommand::Explain { scenario } => explain(&scenario).map_err(wrong),
         ChaosCommand::Run(args) => play_all(args).await,
         ChaosCommand::Random(args) => random::run(args).await,
-        ChaosCommand::Merge(args) => merge::run(&args),
-        ChaosCommand::Replay(args) => replay::run(args).await,
+        ChaosCommand::Merge(args) => results::merge(&args),
+        ChaosCommand::Replay(args) => results::replay(args).await,
     }
 }
 

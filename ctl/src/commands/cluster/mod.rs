@@ -193,6 +193,7 @@ pub fn options_of_shape(shape: &ShapeArgs) -> Result<Options, Failure> {
         timing: shape.timing.unwrap_or_default(),
         images,
         strict_images: shape.strict_images,
+        process_images: shape.process_images.unwrap_or_default(),
         links: shape.links,
         retry_backends: shape.retry_backends,
         late_services: false,
@@ -219,6 +220,7 @@ fn is_as_asked(has: &Options, asked: &ShapeArgs, wanted: &Options) -> bool {
         && (!asked.processes || !has.crowd)
         && (!asked.shared || has.crowd)
         && (!asked.strict_images || has.strict_images)
+        && asked.process_images.is_none_or(|how| has.process_images == how)
         && (!asked.links || has.links)
         && (!asked.retry_backends || has.retry_backends)
         && (!asked.no_journal || !has.journal)

@@ -1,12 +1,11 @@
 //! `squall create`: creates objects from files or by name.
 
 mod access;
+mod app;
 mod data;
-mod deployment;
 mod ingress;
 mod job;
 mod limits;
-mod service;
 mod token;
 
 use serde_json::{Value, json};
@@ -128,7 +127,7 @@ fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
         CreateCommand::Serviceaccount { name, change } => {
             (Kind::ServiceAccount, object("v1", "ServiceAccount", &name, json!({})), change)
         }
-        CreateCommand::Deployment(args) => (Kind::Deployment, deployment::deployment(&args)?, args.change),
+        CreateCommand::Deployment(args) => (Kind::Deployment, app::deployment(&args)?, args.change),
         CreateCommand::Configmap(args) => (Kind::ConfigMap, data::config_map(&args)?, args.change),
         CreateCommand::Secret(command) => {
             let (secret, change) = data::secret(command)?;
@@ -149,7 +148,7 @@ fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
             (Kind::ClusterRoleBinding, access::binding(Kind::ClusterRoleBinding, &args)?, args.change)
         }
         CreateCommand::Service(command) => {
-            let (service, change) = service::service(command)?;
+            let (service, change) = app::service(command)?;
             (Kind::Service, service, change)
         }
     })

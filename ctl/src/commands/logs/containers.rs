@@ -26,7 +26,9 @@ pub struct Chosen {
 /// Chooses as kubectl does. Fails if there is no such container.
 pub fn choose(pod: &Pod, asked: Asked<'_>) -> Result<Chosen, String> {
     let spec = &pod.spec;
-    let mut names = spec.init_containers.iter().chain(&spec.containers).map(|container| container.name.as_str());
+    let names = spec.init_containers.iter().chain(&spec.containers).map(|container| container.name.as_str());
+    let mut names =
+        names.chain(spec.ephemeral_containers.iter().map(|one| one.ephemeral_container_common.name.as_str()));
     let one = |name: &str, notes: Vec<String>| Chosen { names: vec![name.to_owned()], notes };
     match asked {
         Asked::All => Ok(Chosen { names: names.map(str::to_owned).collect(), notes: Vec::new() }),

@@ -213,6 +213,8 @@ mod tests {
         let home = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
         let places = Places::within(&home);
         let mount = |at: &str, folder: &str, inside: &str, is_read_only| Mount {
+            bytes: None,
+            is_file: false,
             at: at.to_owned(),
             folder: folder.to_owned(),
             inside: inside.to_owned(),

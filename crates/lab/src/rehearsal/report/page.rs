@@ -54,6 +54,7 @@ fn of_app(app: &ToldApp) -> Markup {
                                 ))
                                 @for cause in &row.causes {
                                     br; (cause.lost) " by " (cause.first) " (" (cause.error) ")"
+                                    @if !cause.log.is_empty() { pre { (cause.log.join("\n")) } }
                                 }
                             }
                         }

@@ -59,6 +59,8 @@ fn long(app: &ToldApp) -> Vec<String> {
         } else {
             row(case)
         });
+        let log = case.causes.first().filter(|_| !is_repeated).map_or(&[][..], |cause| &cause.log);
+        lines.extend(log.iter().map(|line| format!("      | {line}")));
     }
     lines.extend(app.unsettled.iter().map(|why| format!("  never works   {}", why.replace('\n', "\n    "))));
     lines

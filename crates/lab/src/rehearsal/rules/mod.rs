@@ -1,15 +1,14 @@
 //! What mends what users saw: for each cause the smallest change to the manifests. A second run has to prove it.
 //!
-//! Each rule looks at the answers about one app and at its fields: `endings`, `probes`, `copies`, `budgets`, `pace`, `reach` and
-//! `webhooks` have them by what they are about.
+//! Each rule looks at the answers about one app and at its fields: `endings`, `probes`, `copies`, `pace`, `reach` and
+//! `refusals` have them by what they are about.
 
-mod budgets;
 mod copies;
 mod endings;
 mod pace;
 mod probes;
 mod reach;
-mod webhooks;
+mod refusals;
 
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -142,11 +141,11 @@ const RULES: &[Rule] = &[
     ("one-zone", &["zone"], copies::one_zone),
     ("dead-node", &["node-lost"], copies::dead_node),
     ("autoscaled", &[], copies::autoscaled),
-    ("budget", &["drain"], budgets::missing),
-    ("blocking-budget", &["drain"], budgets::blocking),
+    ("budget", &["drain"], refusals::missing),
+    ("blocking-budget", &["drain"], refusals::blocking),
     ("min-ready", &["crash"], pace::min_ready),
     ("deadline", &[], pace::deadline),
-    ("webhook", &["webhook"], webhooks::must_answer),
+    ("webhook", &["webhook"], refusals::must_answer),
 ];
 
 /// Returns the names of all rules.
@@ -349,6 +348,7 @@ webhooks:
     /// What was seen: a question and a symptom.
     fn seen(question: &str, symptom: Symptom) -> Answer {
         let cause = |breaker| Cause {
+            log: Vec::new(),
             breaker,
             lost: 9,
             first: String::new(),

@@ -1,4 +1,4 @@
-//! Tests the store under faults, for up to a minute; `ctl soak` runs for any length of time.
+//! Tests the commands that play one fixed story: the demo, and the store under faults for up to a minute.
 
 use rustix::process::Signal;
 use serde_json::Value;
@@ -62,4 +62,22 @@ async fn an_interrupted_soak_gives_its_verdict() {
     let stdout = String::from_utf8_lossy(&output.stdout);
     assert!(output.status.success() && stdout.starts_with("HELD"), "{stdout}\n{said:?}");
     nothing_runs_in(&cluster).await.unwrap();
+}
+
+#[tokio::test]
+async fn the_demo_passes_and_its_figures_say_what_happened() {
+    let _alone = ALONE.lock().await;
+    let folder = tempfile::tempdir().unwrap();
+    let output = Ctl::in_folder(folder.path()).unwrap().run("demo -o json").await.unwrap();
+    assert_eq!(output.code, 0, "{}", output.stderr);
+    let summary: Value = serde_json::from_str(&output.stdout).unwrap();
+    assert_eq!(summary["reasons"], Value::Array(Vec::new()));
+    assert_eq!(summary["failedRequests"], 0);
+    assert!(summary["requests"]["v1"].as_u64() > Some(0) && summary["requests"]["v2"].as_u64() > Some(0), "{summary}");
+    let faults = summary["faults"].as_array().unwrap();
+    let killed: Vec<&str> = faults.iter().filter_map(|fault| fault["killed"].as_str()).collect();
+    assert!(killed[0].starts_with("apiserver-") && killed[1].starts_with("controller-manager-"), "{killed:?}");
+    assert!(faults.iter().all(|fault| fault["killed"] != fault["successor"]), "{faults:?}");
+    assert!(summary["verdict"]["changes"].as_u64() > Some(30), "{summary}");
+    assert!(output.stderr.contains("both leaders killed"), "progress goes to standard error: {}", output.stderr);
 }

@@ -1,4 +1,6 @@
-//! The catalogue of simulated images: their pull and start times, their answers, and their failures.
+//! The catalogue of images. Simulated ones have pull and start times, answers and failures; others are a `process`.
+
+mod process;
 
 use std::path::Path;
 use std::time::Duration;
@@ -8,8 +10,10 @@ use serde::Deserialize;
 use squall_api::{duration, manifest};
 use squall_client::files;
 
+pub use process::{Installed, PROCESS, Process, SEARCH_PATH, path_and_tag};
+
 /// The built-in images.
-const BUILT_IN: &str = include_str!("../../examples/images.yaml");
+const BUILT_IN: &str = include_str!("../../../examples/images.yaml");
 
 /// The images that are known.
 #[derive(Debug, Clone, Deserialize)]
@@ -31,7 +35,7 @@ pub enum Others {
     Refuse,
 }
 
-/// A simulated image.
+/// An image.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Image {
@@ -43,6 +47,9 @@ pub struct Image {
     /// Whether it cannot be pulled.
     #[serde(default)]
     pub missing: bool,
+    /// The real program that it is. Nothing of it is simulated then, but its pull.
+    #[serde(default)]
+    pub process: Option<Box<Process>>,
     /// The kind of program in it.
     #[serde(default)]
     pub nature: Nature,
@@ -129,15 +136,17 @@ impl Image {
     /// What a request costs at an image that does not say it.
     const USUAL_COST: Duration = Duration::from_millis(5);
 
-    /// An image that nobody described: a small server that is named after its tag.
+    /// An image that nobody described: a small server that is named after its tag, unless its name is that of a program.
     fn undescribed(name: &str) -> Self {
+        let process = path_and_tag(name).map(|(path, _)| Box::new(Process::at(path)));
         let tag = name.rsplit('/').next().and_then(|last| last.split_once([':', '@'])).map_or("latest", |(_, tag)| tag);
         Self {
             name: name.to_owned(),
             like: None,
             missing: false,
+            pull_time: Duration::from_millis(if process.is_some() { 0 } else { 300 }),
+            process,
             nature: Nature::Server,
-            pull_time: Duration::from_millis(300),
             start_time: Duration::from_millis(100),
             port: None,
             answer_time: Duration::ZERO,
@@ -164,6 +173,7 @@ impl Image {
             name: self.name.clone(),
             like: None,
             missing: self.missing,
+            process: self.process.clone().or(base.process),
             nature: if self.nature == Nature::Server { base.nature } else { self.nature },
             pull_time: time(self.pull_time, base.pull_time),
             start_time: time(self.start_time, base.start_time),
@@ -285,11 +295,12 @@ impl Catalogue {
         let short = shortened(name);
         let described = self.images.iter().find(|image| image.name == name || describes(shortened(&image.name), short));
         let by_name = described.filter(|image| !image.name.ends_with(":*"));
+        let tag = path_and_tag(name).map(|(_, tag)| tag);
         match (described, self.others) {
-            _ if by_name.is_none() && says_missing(short) => None,
+            _ if by_name.is_none() && says_missing(tag.unwrap_or(short)) => None,
             (Some(image), _) => Some(self.completed(image)).filter(|image| !image.missing),
-            (None, Others::Run) => Some(Image::undescribed(name)),
-            (None, Others::Refuse) => None,
+            (None, Others::Refuse) if tag.is_none() => None,
+            (None, Others::Run | Others::Refuse) => Some(Image::undescribed(name)),
         }
     }
 }
@@ -302,7 +313,8 @@ impl Catalogue {
         let mut originals = self.images.iter().filter(|original| original.like.is_none());
         let base = originals.find(|original| original.name == *like || describes(shortened(&original.name), short));
         // An image that nobody described is named after its own tag.
-        image.completed_by(base.cloned().unwrap_or_else(|| Image::undescribed(&image.name)))
+        let name = if like.starts_with(PROCESS) { like } else { &image.name };
+        image.completed_by(base.cloned().unwrap_or_else(|| Image::undescribed(name)))
     }
 }
 
@@ -345,7 +357,7 @@ mod tests {
 
     #[test]
     fn the_example_of_the_docs_is_read() {
-        let docs = include_str!("../../docs/images.md");
+        let docs = include_str!("../../../docs/images.md");
         let example = docs.split("```").nth(1).and_then(|block| block.strip_prefix("yaml\n")).unwrap();
         let images = Catalogue::parse(example).unwrap().images;
         assert_eq!(

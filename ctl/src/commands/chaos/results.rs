@@ -1,0 +1,67 @@
+//! The results of earlier runs: `squall chaos merge` makes one report of those of several machines, and `replay` serves the
+//! state of a journal until interrupted.
+
+use std::time::Duration;
+
+use squall_cluster::{Cluster, wait_until_ready};
+use squall_lab::report::Summary;
+
+use super::{outputs, wrong};
+use crate::cli::{MergeArgs, ReplayArgs};
+use crate::failure::Failure;
+use crate::interruption::Interruption;
+use crate::output::{indented, line};
+
+/// Makes the report. The exit code is that of the worst run.
+pub fn merge(args: &MergeArgs) -> Result<(), Failure> {
+    let runs = read(args).map_err(wrong)?;
+    if args.output.is_some() {
+        let short: Vec<Summary> = runs.iter().map(|run| Summary { section: String::new(), ..run.clone() }).collect();
+        line(&indented(&serde_json::to_value(short).map_err(Failure::error)?)?);
+    } else {
+        outputs::table(&runs);
+    }
+    outputs::files(&runs, &args.outputs)?;
+    outputs::verdict(&runs)
+}
+
+/// Reads all results first: a file that is missing is no pass.
+fn read(args: &MergeArgs) -> Result<Vec<Summary>, Failure> {
+    outputs::check(&args.outputs)?;
+    let mut runs: Vec<Summary> = Vec::new();
+    for path in &args.files {
+        let of_file = |error: String| Failure::error(format!("{}: {error}", path.display()));
+        let text = std::fs::read(path).map_err(|error| of_file(error.to_string()))?;
+        let more: Vec<Summary> =
+            serde_json::from_slice(&text).map_err(|error| of_file(format!("these are no results of runs: {error}")))?;
+        runs.extend(more);
+    }
+    if runs.is_empty() {
+        return Err(Failure::error("the files have no runs"));
+    }
+    Ok(runs)
+}
+
+/// How long its only apiserver may take to start.
+pub const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Serves until interrupted, and removes everything.
+pub async fn replay(args: ReplayArgs) -> Result<(), Failure> {
+    let mut interruption = Interruption::listen()?;
+    let (mut cluster, summary) = Cluster::replay(&args.dir, &args.journal, args.revision)?;
+    let served = async {
+        cluster.start_all()?;
+        let client = cluster.client()?;
+        wait_until_ready(&mut cluster, &client, PATIENCE).await?;
+        line(&format!("{} objects at revision {}; nothing in it can be changed", summary.objects, summary.revision));
+        line(&format!("kubeconfig: {}", cluster.kubeconfig().display()));
+        line("press Ctrl-C to end");
+        std::future::pending::<anyhow::Result<()>>().await
+    };
+    let served = tokio::select! {
+        served = served => served,
+        _ = interruption.wait() => Ok(()),
+    };
+    cluster.delete()?;
+    Ok(served?)
+}

@@ -1,0 +1,34 @@
+//! A small server with a classic mistake: it fills a cache before it listens, and without a readiness probe it is sent
+//! requests meanwhile. With `MENDED=1` it listens first, so that early requests wait.
+
+use std::io::{BufRead, BufReader, Result, Write};
+use std::net::{TcpListener, TcpStream};
+use std::time::Duration;
+use std::{env, thread};
+
+fn main() -> Result<()> {
+    let variable = |name| env::var(name).unwrap_or_default();
+    let listen = || TcpListener::bind(format!("{}:{}", variable("POD_IP"), variable("PORT")));
+    let early = if variable("MENDED").is_empty() { None } else { Some(listen()?) };
+    println!("filling the cache");
+    thread::sleep(Duration::from_millis(300));
+    let listener = early.map_or_else(listen, Ok)?;
+    println!("listening");
+    let body = format!("This is rust running in pod {}\n", variable("HOSTNAME"));
+    thread::scope(|scope| {
+        for stream in listener.incoming().flatten() {
+            scope.spawn(|| answer(stream, &body).inspect_err(|error| println!("a client is gone: {error}")));
+        }
+    });
+    Ok(())
+}
+
+fn answer(mut stream: TcpStream, body: &str) -> Result<()> {
+    for line in BufReader::new(&stream).lines() {
+        if line?.is_empty() {
+            break;
+        }
+    }
+    let answer = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+    stream.write_all(answer.as_bytes())
+}

@@ -1,0 +1,92 @@
+//! The first moments of each program: a child of the keeper reads its orders, goes to its place, gives up its rights, and
+//! becomes the program. So nothing of Squall stays in a container.
+
+use std::convert::Infallible;
+use std::io::{self, Write};
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+use anyhow::{Context, anyhow};
+use rustix::fs::Mode;
+use rustix::process::{Resource, Rlimit, Signal, setrlimit};
+use rustix::thread::{ThreadNameSpaceType as Space, move_into_link_name_space, move_into_thread_name_spaces};
+
+use super::wire::{self, Launch, Place};
+use super::{room, root};
+
+/// The longest file that a program in a room may write.
+const LONGEST_FILE: u64 = 1 << 30;
+
+/// Becomes the program that the runtime at the other end of standard input asks for. If that fails, it tells the runtime why.
+pub fn enter() -> anyhow::Result<()> {
+    rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
+    io::stdout().write_all(b"\n")?;
+    // This copy closes when the program begins, which tells the runtime so.
+    let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
+    let (launch, files) = wire::receive(&orders)?;
+    match follow(&launch, files) {
+        Ok(()) => Ok(()),
+        Err(error) => Ok(wire::answer::<()>(&orders, Err(error))?),
+    }
+}
+
+fn follow(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
+    let files = streams.split_off(streams.len().min(3));
+    let streams: [OwnedFd; 3] = streams.try_into().map_err(|_| anyhow!("too many files are open (ulimit -n)"))?;
+    rustix::process::setsid()?;
+    if launch.is_terminal {
+        rustix::process::ioctl_tiocsctty(&streams[0]).context("taking the terminal")?;
+    }
+    match &launch.place {
+        Place::Plain => {}
+        Place::New(plan) => {
+            files
+                .iter()
+                .try_for_each(|space| move_into_link_name_space(space.as_fd(), None))
+                .context("entering the pod")?;
+            rustix::process::umask(Mode::from_raw_mode(0o022));
+            root::build(plan, &launch.folder)?;
+            // In there, it has no say about the mounts and the network, which belong to the keeper's.
+            room::become_user(plan.user.0, plan.user.1)?;
+            confine()?;
+        }
+        Place::Beside => {
+            let other = files.first().context("no container to enter")?.as_fd();
+            let shared = Space::NETWORK | Space::HOST_NAME_AND_NIS_DOMAIN_NAME | Space::INTER_PROCESS_COMMUNICATION;
+            for spaces in [shared | Space::MOUNT, Space::USER] {
+                move_into_thread_name_spaces(other, spaces).context("entering the container")?;
+            }
+            confine()?;
+        }
+    }
+    std::env::set_current_dir(&launch.folder).with_context(|| format!("entering {}", launch.folder.display()))?;
+    match launch.words.split_first() {
+        Some((program, arguments)) => match execute(program, arguments, launch, streams)? {},
+        None => Ok(()),
+    }
+}
+
+fn confine() -> rustix::io::Result<()> {
+    let limits = [(Resource::Nproc, root::PROCESSES), (Resource::Fsize, LONGEST_FILE), (Resource::Core, 0)];
+    for (resource, most) in limits {
+        let most = Some(rustix::process::getrlimit(resource).maximum.map_or(most, |allowed| allowed.min(most)));
+        setrlimit(resource, Rlimit { current: most, maximum: most })?;
+    }
+    rustix::thread::set_no_new_privs(true)
+}
+
+fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [OwnedFd; 3]) -> anyhow::Result<Infallible> {
+    let [input, output, errors] = streams;
+    let mut command = Command::new(program);
+    command.args(arguments).env_clear().envs(launch.environment.iter().cloned());
+    let error = command.stdin(input).stdout(output).stderr(errors).exec();
+    Err(match (error.kind(), program.contains('/')) {
+        (io::ErrorKind::NotFound, false) => anyhow!("exec: {program:?}: executable file not found in $PATH"),
+        (io::ErrorKind::NotFound, true) if std::path::Path::new(program).exists() => anyhow!(
+            "exec: {program:?}: its interpreter is not in the container; name that folder in `files` of its image"
+        ),
+        _ => anyhow!("exec: {program:?}: {error}"),
+    })
+}

@@ -1,0 +1,174 @@
+//! The few things that Linux is asked by netlink: to wire the network of a room, and who listens in a network.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
+use std::os::fd::{AsFd, OwnedFd};
+
+use rustix::net::{AddressFamily, Protocol, RecvFlags, SendFlags, SocketFlags, SocketType, netlink};
+
+// Types and flags of messages, and types of attributes: linux/netlink.h, rtnetlink.h, if_link.h and sock_diag.h.
+const ERROR: u16 = 2;
+const DONE: u16 = 3;
+const NEW_LINK: u16 = 16;
+const NEW_ADDRESS: u16 = 20;
+const DELETE_ADDRESS: u16 = 21;
+const NEW_ROUTE: u16 = 24;
+const SOCKETS: u16 = 20;
+const CHANGE: u16 = 0x5;
+const CREATE: u16 = 0x605;
+const LIST: u16 = 0x301;
+const NAME: u16 = 3;
+const MTU: u16 = 4;
+const LINK_INFO: u16 = 18;
+const QUEUES: [u16; 2] = [31, 32];
+const IPV4: u8 = 2;
+const IPV6: u8 = 10;
+
+const HEADER: usize = 16;
+/// The numbers of a room's devices: loopback, the pod's own, and the other end of that.
+const LOOPBACK: u32 = 1;
+const OWN: u32 = 100;
+const OTHER_END: u32 = 101;
+const UP: u32 = 0x1;
+const WITHOUT_ARP: u32 = 0x80;
+/// The largest packet. A longer datagram is lost.
+const LARGEST_PACKET: u32 = 16 << 10;
+
+/// A protocol that has ports.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub enum Transport {
+    /// Connections.
+    Tcp,
+    /// Datagrams.
+    Udp,
+}
+
+impl Transport {
+    /// Its number in the header of a packet.
+    pub const fn number(self) -> u8 {
+        match self {
+            Self::Tcp => 6,
+            Self::Udp => 17,
+        }
+    }
+}
+
+/// Gives the network of this thread two addresses of its own, and sends what is for any other one to a device that nobody
+/// has. Addresses of a cluster are in the loopback range, so only `127.0.0.0/16` stays local.
+pub fn wire(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
+    let socket = open(None)?;
+    let ask = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
+    let peer = attribute(1, &device(OTHER_END, "node"));
+    let pair = attribute(LINK_INFO, &[attribute(1, b"veth"), attribute(2, &peer)].concat());
+    ask(NEW_LINK, CREATE, [device(OWN, "eth0"), pair].concat())?;
+    for (index, flags) in [(LOOPBACK, UP), (OTHER_END, UP | WITHOUT_ARP), (OWN, UP | WITHOUT_ARP)] {
+        ask(NEW_LINK, CHANGE, link(index, flags))?;
+    }
+    ask(DELETE_ADDRESS, CHANGE, address(LOOPBACK, Ipv4Addr::LOCALHOST, 8))?;
+    for (index, own, prefix) in [(LOOPBACK, Ipv4Addr::LOCALHOST, 16), (LOOPBACK, relay, 32), (OWN, pod, 32)] {
+        ask(NEW_ADDRESS, CREATE, address(index, own, prefix))?;
+    }
+    // To everywhere: in the main table, on the link, by this device and from this address.
+    let route = vec![IPV4, 0, 0, 0, 254, 3, 253, 1, 0, 0, 0, 0];
+    ask(NEW_ROUTE, CREATE, [route, attribute(4, &OWN.to_ne_bytes()), attribute(7, &pod.octets())].concat())
+}
+
+/// Opens a socket that tells of the sockets in the network of this thread.
+pub fn directory() -> io::Result<OwnedFd> {
+    open(Some(netlink::SOCK_DIAG))
+}
+
+/// Returns where somebody listens, or has a socket for datagrams: at one port, or at all of them for port 0.
+pub fn listeners(directory: impl AsFd, transport: Transport, port: u16) -> io::Result<Vec<SocketAddr>> {
+    let states: u32 = if transport == Transport::Tcp { 1 << 10 } else { u32::MAX };
+    let mut found = Vec::new();
+    for family in [IPV4, IPV6] {
+        let mut request =
+            [&[family, transport.number(), 0, 0][..], &states.to_ne_bytes(), &port.to_be_bytes()].concat();
+        request.resize(56, 0);
+        exchange(&directory, SOCKETS, LIST, &request, &mut |entry| found.extend(bound_to(entry)))?;
+    }
+    Ok(found)
+}
+
+/// Reads the local address of a socket (`inet_diag_msg`).
+fn bound_to(entry: &[u8]) -> Option<SocketAddr> {
+    let address = match *entry.first()? {
+        IPV4 => IpAddr::from(field::<4>(entry, 8)?),
+        _ => Ipv6Addr::from(field::<16>(entry, 8)?).to_canonical(),
+    };
+    Some(SocketAddr::new(address, u16::from_be_bytes(field(entry, 4)?)))
+}
+
+/// Returns the bytes of a field that begins at an offset.
+pub fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
+    bytes.get(offset..)?.first_chunk().copied()
+}
+
+fn open(protocol: Option<Protocol>) -> io::Result<OwnedFd> {
+    Ok(rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, protocol)?)
+}
+
+/// Sends a request, and passes each answer on until the last one.
+fn exchange(socket: impl AsFd, kind: u16, flags: u16, body: &[u8], each: &mut dyn FnMut(&[u8])) -> io::Result<()> {
+    let length = u32::try_from(body.len().saturating_add(HEADER)).map_err(io::Error::other)?;
+    let request = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), &flags.to_ne_bytes(), &[0; 8], body].concat();
+    rustix::net::send(&socket, &request, SendFlags::empty())?;
+    let mut buffer = [0; 8 << 10];
+    loop {
+        let (length, _) = rustix::net::recv(&socket, &mut buffer, RecvFlags::empty())?;
+        let mut rest = buffer.get(..length).unwrap_or_default();
+        while let Some((length, kind)) = field(rest, 0).map(u32::from_ne_bytes).zip(field(rest, 4)) {
+            let length = usize::try_from(length).map_err(io::Error::other)?;
+            let answer = rest.get(HEADER..length).ok_or(io::ErrorKind::InvalidData)?;
+            if matches!(u16::from_ne_bytes(kind), ERROR | DONE) {
+                let code = field(answer, 0).map_or(0, i32::from_ne_bytes);
+                return if code == 0 { Ok(()) } else { Err(io::Error::from_raw_os_error(code.saturating_neg())) };
+            }
+            each(answer);
+            rest = rest.get(length.next_multiple_of(4)..).unwrap_or_default();
+        }
+    }
+}
+
+fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
+    let length = u16::try_from(value.len().saturating_add(4)).unwrap_or(u16::MAX);
+    let mut bytes = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), value].concat();
+    bytes.resize(bytes.len().next_multiple_of(4), 0);
+    bytes
+}
+
+/// `ifinfomsg`, which switches these flags on.
+fn link(index: u32, flags: u32) -> Vec<u8> {
+    [0, index, flags, flags].map(u32::to_ne_bytes).concat()
+}
+
+fn device(index: u32, name: &str) -> Vec<u8> {
+    let queues = QUEUES.map(|kind| attribute(kind, &1_u32.to_ne_bytes())).concat();
+    [link(index, 0), attribute(NAME, name.as_bytes()), attribute(MTU, &LARGEST_PACKET.to_ne_bytes()), queues].concat()
+}
+
+/// `ifaddrmsg`, with the address as the local one and as that of the other side.
+fn address(index: u32, own: Ipv4Addr, prefix: u8) -> Vec<u8> {
+    let head = [[IPV4, prefix, 0, 0], index.to_ne_bytes()].concat();
+    [head, attribute(2, &own.octets()), attribute(1, &own.octets())].concat()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn who_listens_is_found_until_it_stops() {
+        let tcp = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let udp = std::net::UdpSocket::bind("127.0.0.1:0").unwrap();
+        let sockets = [(Transport::Tcp, tcp.local_addr().unwrap()), (Transport::Udp, udp.local_addr().unwrap())];
+        let directory = directory().unwrap();
+        let found = |port: fn(SocketAddr) -> u16| {
+            sockets.map(|(transport, at)| listeners(&directory, transport, port(at)).unwrap().contains(&at))
+        };
+        assert_eq!((found(|at| at.port()), found(|_| 0), found(|_| 1)), ([true; 2], [true; 2], [false; 2]));
+        drop((tcp, udp));
+        assert_eq!(found(|_| 0), [false; 2]);
+    }
+}

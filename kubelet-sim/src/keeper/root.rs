@@ -1,0 +1,302 @@
+//! Builds the files of a container, and leaves those of the machine behind. The root is memory. What stands for the image is
+//! laid under it, so that a program may write anywhere and changes nothing of the machine.
+
+use std::ffi::{CString, OsString};
+use std::fs::{self, File};
+use std::io;
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::ffi::OsStringExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+
+use anyhow::Context;
+use rustix::fs::{
+    AtFlags, CWD, FileType, Mode, OFlags, ResolveFlags, StatVfsMountFlags as Has, StatxAttributes, StatxFlags,
+};
+use rustix::io::Errno;
+use rustix::mount::{self, MountFlags, MoveMountFlags, OpenTreeFlags, UnmountFlags};
+use rustix::thread::UnshareFlags;
+
+use super::room;
+use super::wire::{Root, Volume};
+
+/// The most processes and threads of a container.
+pub const PROCESSES: u64 = 1_024;
+/// The first Linux in which a process namespace has a highest number of its own. Before, it is that of the machine.
+const OWN_NUMBERS: (u32, u32) = (6, 14);
+/// The bytes that a container may write outside its volumes, and the files of that or of a volume in memory.
+const OWN_BYTES: u64 = 256 << 20;
+const FILES: u64 = 100_000;
+/// The folders with the programs and libraries of a machine.
+const SYSTEM: [&str; 6] = ["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"];
+/// The files that these need besides, and the devices of a container.
+const NEEDED: [&str; 6] =
+    ["/etc/ld.so.cache", "/etc/alternatives", "/etc/ssl/certs", "/etc/services", "/etc/protocols", "/nix/store"];
+const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
+/// Each container has these folders and links.
+const FOLDERS: [&str; 7] = ["/dev", "/etc", "/root", "/run", "/sys", "/tmp", "/var/tmp"];
+const LINKS: [(&str, &str); 5] = [
+    ("/var/run", "/run"),
+    ("/dev/fd", "/proc/self/fd"),
+    ("/dev/stdin", "/proc/self/fd/0"),
+    ("/dev/stdout", "/proc/self/fd/1"),
+    ("/dev/stderr", "/proc/self/fd/2"),
+];
+/// Parts of `/proc` by which root would change the machine.
+const KERNEL: [&str; 6] = ["/proc/sys", "/proc/sysrq-trigger", "/proc/irq", "/proc/bus", "/proc/fs", "/proc/acpi"];
+
+/// A file or a folder that is taken along from the machine, and its path in the container.
+struct Tree {
+    mount: OwnedFd,
+    at: PathBuf,
+}
+
+/// Moves this process from the mounts of its pod to a new root, which has this working folder.
+pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
+    for volume in &root.volumes {
+        keep_in_memory(volume).with_context(|| format!("making the volume at {}", volume.at))?;
+    }
+    room::unshare(UnshareFlags::NEWNS).context("making a mount namespace")?;
+    let (layers, links) = image(root.base.as_deref()).context("reading the folder of the image")?;
+    let needed = NEEDED.iter().map(PathBuf::from).filter(|path| root.base.is_none() && path.exists());
+    let given = needed.chain(root.given.iter().cloned()).map(|path| Tree::of(&path, path.clone()));
+    let given = given.collect::<anyhow::Result<Vec<_>>>()?;
+    let devices = DEVICES.iter().map(|path| Tree::of(Path::new(path), path.into()));
+    let mut volumes = devices.chain(root.volumes.iter().map(Tree::of_volume)).collect::<anyhow::Result<Vec<_>>>()?;
+    volumes.sort_by_key(|volume| volume.at.components().count());
+    let targets: Vec<&Path> =
+        given.iter().chain(&volumes).map(|tree| tree.at.as_path()).chain([folder, Path::new("/etc/hosts")]).collect();
+    move_in(&layers, &targets).context("making the root of the container")?;
+    furnish(root, &links).context("writing the files of the container")?;
+    // What is there already came with the image, or with a folder that was given before.
+    for tree in given.iter().filter(|tree| tree.at.is_dir() || !tree.at.exists()) {
+        tree.attach().and_then(|()| protect(&tree.at))?;
+    }
+    protect_below(&layers.iter().chain(&given).map(|tree| tree.at.as_path()).collect::<Vec<_>>())?;
+    if root.hidden.is_dir() && root.hidden.is_absolute() {
+        mount::mount("tmpfs", &root.hidden, "tmpfs", MountFlags::RDONLY, None)
+            .context("hiding the cluster's folder")?;
+    }
+    volumes.iter().try_for_each(Tree::attach)?;
+    fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
+    let read_only = root.volumes.iter().filter(|volume| volume.is_read_only).map(|volume| Path::new(&volume.at));
+    let own = layers.iter().map(|layer| layer.at.as_path()).chain([Path::new("/")]).filter(|_| root.is_read_only);
+    // Devices can be written to all the same, and their owners and modes not be changed.
+    DEVICES.iter().map(Path::new).chain(read_only).chain(own).try_for_each(protect)
+}
+
+/// Mounts memory over the folder of a volume that is kept there, for all containers of the pod. Its files stay.
+fn keep_in_memory(volume: &Volume) -> io::Result<()> {
+    let Some(bytes) = volume.memory else { return Ok(()) };
+    if is_mounted(&volume.folder)? {
+        return Ok(());
+    }
+    std::env::set_current_dir(&volume.folder)?;
+    in_memory(&volume.folder, bytes, "777")?;
+    let mut folders = vec![PathBuf::from(".")];
+    while let Some(folder) = folders.pop() {
+        for entry in fs::read_dir(folder)? {
+            let (kind, from) = entry.and_then(|entry| Ok((entry.file_type()?, entry.path())))?;
+            let to = volume.folder.join(&from);
+            if kind.is_dir() {
+                fs::create_dir(to)?;
+                folders.push(from);
+            } else if kind.is_symlink() {
+                symlink(fs::read_link(from)?, to)?;
+            } else {
+                fs::copy(from, to)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+fn in_memory(folder: &Path, bytes: u64, mode: &str) -> io::Result<()> {
+    let options = CString::new(format!("size={},nr_inodes={FILES},mode={mode}", bytes.max(1)))?;
+    Ok(mount::mount("tmpfs", folder, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, options.as_c_str())?)
+}
+
+/// Links, each with its target.
+type Links = Vec<(PathBuf, PathBuf)>;
+
+/// Returns the layers of an image, and the links beside them.
+fn image(base: Option<&Path>) -> anyhow::Result<(Vec<Tree>, Links)> {
+    if let Some(base) = base {
+        return Ok((vec![Tree::of(base, "/".into())?], Links::new()));
+    }
+    let (mut layers, mut links) = (Vec::new(), Vec::new());
+    for path in SYSTEM.iter().map(PathBuf::from).filter(|path| path.exists()) {
+        match fs::read_link(&path) {
+            Ok(target) => links.push((path, target)),
+            Err(_) => layers.push(Tree::of(&path, path.clone())?),
+        }
+    }
+    Ok((layers, links))
+}
+
+/// Makes a root with these layers, in which the targets can be made, and leaves the old one.
+fn move_in(layers: &[Tree], targets: &[&Path]) -> anyhow::Result<()> {
+    // Any folder will do: all that is needed of the machine is open.
+    in_memory(Path::new("/dev"), OWN_BYTES, "755")?;
+    std::env::set_current_dir("/dev")?;
+    fs::create_dir("root")?;
+    mount::mount_bind("root", "root")?;
+    layers.iter().try_for_each(|layer| lay(layer, targets))?;
+    fs::create_dir_all("root/proc")?;
+    let flags = MountFlags::NOSUID | MountFlags::NODEV | MountFlags::NOEXEC;
+    mount::mount("proc", "root/proc", "proc", flags, None).context("mounting /proc")?;
+    std::env::set_current_dir("root")?;
+    rustix::process::pivot_root(".", ".")?;
+    mount::unmount(".", UnmountFlags::DETACH)?;
+    std::env::set_current_dir("/")?;
+    if room::linux() >= OWN_NUMBERS {
+        fs::write("/proc/sys/kernel/pid_max", PROCESSES.to_string()).context("limiting the processes")?;
+    }
+    for path in KERNEL.iter().map(Path::new).filter(|path| path.exists()) {
+        mount::mount_bind_recursive(path, path)?;
+        protect(path)?;
+    }
+    Ok(())
+}
+
+/// Mounts a part of the image for reading, and memory over it for writing.
+fn lay(layer: &Tree, targets: &[&Path]) -> anyhow::Result<()> {
+    let within = |folder: &str, path: &Path| Path::new(folder).join(path.strip_prefix("/").unwrap_or(path));
+    let [lower, upper, work] = ["root", "upper", "work"].map(|folder| within(folder, &layer.at));
+    layer.attach_at(&lower)?;
+    protect(&lower)?;
+    fs::create_dir_all(&upper).and_then(|()| fs::create_dir_all(&work))?;
+    // An ordinary user may make nothing in the folders of root, but in folders of the same name that lie over them.
+    for target in targets.iter().filter(|target| target.starts_with(&layer.at)) {
+        let way: Vec<&Path> = target.ancestors().skip(1).collect();
+        let is_folder = |path: &&&Path| fs::symlink_metadata(within("root", path)).map_or(true, |found| found.is_dir());
+        way.iter().rev().take_while(is_folder).try_for_each(|path| fs::create_dir_all(within("upper", path)))?;
+    }
+    let [from, upper, work] = [&lower, &upper, &work].map(|path| path.display());
+    let options = CString::new(format!("lowerdir={from},upperdir={upper},workdir={work},userxattr"))?;
+    // Some file systems cannot lie under an overlay. They can still be read.
+    mount::mount("overlay", &lower, "overlay", MountFlags::empty(), options.as_c_str()).ok();
+    Ok(())
+}
+
+/// Makes the folders, links and files that each container has.
+fn furnish(root: &Root, links: &Links) -> io::Result<()> {
+    links.iter().try_for_each(|(link, target)| symlink(target, link))?;
+    for folder in FOLDERS.iter().map(Path::new).filter(|folder| !folder.exists()) {
+        fs::create_dir_all(folder)?;
+        if folder.ends_with("tmp") {
+            fs::set_permissions(folder, fs::Permissions::from_mode(0o1777))?;
+        }
+    }
+    for (link, target) in LINKS.iter().filter(|(link, _)| fs::symlink_metadata(link).is_err()) {
+        symlink(target, link)?;
+    }
+    let (user, group) = root.user;
+    let users =
+        format!("root:x:0:0:root:/root:/bin/sh\napp:x:{user}:{group}::/:/bin/sh\nnobody:x:65534:65534::/:/bin/sh\n");
+    let accounts = [("/etc/passwd", users), ("/etc/group", format!("root:x:0:\napp:x:{group}:\nnogroup:x:65534:\n"))];
+    accounts.iter().filter(|(path, _)| !Path::new(path).exists()).try_for_each(|(path, text)| fs::write(path, text))?;
+    for (path, text) in &root.texts {
+        // An image may have a link there.
+        fs::remove_file(path).ok();
+        fs::write(path, text)?;
+    }
+    Ok(())
+}
+
+/// Makes a mount read-only. What else it forbids has to stay.
+fn protect(path: &Path) -> anyhow::Result<()> {
+    let has = rustix::fs::statvfs(path)?.f_flag;
+    let kept = [(Has::NOSUID, MountFlags::NOSUID), (Has::NODEV, MountFlags::NODEV), (Has::NOEXEC, MountFlags::NOEXEC)];
+    let kept: MountFlags = kept.into_iter().filter(|(flag, _)| has.contains(*flag)).map(|(_, flag)| flag).collect();
+    mount::mount_remount(path, kept | MountFlags::BIND | MountFlags::RDONLY, "")
+        .with_context(|| format!("making {} read-only", path.display()))
+}
+
+/// Makes the mounts read-only that have come along within these folders.
+fn protect_below(folders: &[&Path]) -> anyhow::Result<()> {
+    let table = fs::read("/proc/self/mountinfo")?;
+    for path in
+        table.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b' ').nth(4)).map(unescaped)
+    {
+        let is_below = folders.iter().any(|folder| path.starts_with(folder)) && !folders.contains(&path.as_path());
+        // One that is covered by another is out of reach.
+        if is_below && !path.starts_with("/proc") && is_mounted(&path).unwrap_or(false) {
+            protect(&path)?;
+        }
+    }
+    Ok(())
+}
+
+/// Reads a path of the table of mounts, where `\040` is a blank.
+fn unescaped(text: &[u8]) -> PathBuf {
+    let mut parts = text.split(|byte| *byte == b'\\');
+    let mut bytes = parts.next().unwrap_or_default().to_vec();
+    for (digits, rest) in parts.filter_map(|part| part.split_at_checked(3)) {
+        bytes.extend(u8::from_str_radix(&String::from_utf8_lossy(digits), 8).iter().chain(rest));
+    }
+    OsString::from_vec(bytes).into()
+}
+
+fn is_mounted(path: &Path) -> io::Result<bool> {
+    let found = rustix::fs::statx(CWD, path, AtFlags::empty(), StatxFlags::empty())?;
+    Ok(found.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+}
+
+impl Tree {
+    fn of(path: &Path, at: PathBuf) -> anyhow::Result<Self> {
+        let mount = Self::copy(CWD, path).with_context(|| format!("opening {}", path.display()))?;
+        Ok(Self { mount, at })
+    }
+
+    /// Containers write to volumes, and may have left links there. None of them leads out.
+    fn of_volume(volume: &Volume) -> anyhow::Result<Self> {
+        let open = || -> io::Result<OwnedFd> {
+            let top = File::open(&volume.folder)?;
+            let find = |path: &Path| {
+                rustix::fs::openat2(&top, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::IN_ROOT)
+            };
+            let mut path = PathBuf::from(".");
+            let mut names = Path::new(&volume.inside).iter().peekable();
+            while let Some(name) = names.next() {
+                let made = if volume.is_file && names.peek().is_none() {
+                    rustix::fs::mknodat(find(&path)?, name, FileType::RegularFile, Mode::from_raw_mode(0o644), 0)
+                } else {
+                    rustix::fs::mkdirat(find(&path)?, name, Mode::from_raw_mode(0o777))
+                };
+                match made {
+                    Ok(()) | Err(Errno::EXIST) => path.push(name),
+                    Err(error) => return Err(error.into()),
+                }
+            }
+            Ok(Self::copy(find(&path)?, Path::new(""))?)
+        };
+        Ok(Self {
+            mount: open().with_context(|| format!("opening the volume at {}", volume.at))?,
+            at: (&volume.at).into(),
+        })
+    }
+
+    fn copy(from: impl AsFd, path: &Path) -> rustix::io::Result<OwnedFd> {
+        let flags = OpenTreeFlags::OPEN_TREE_CLONE | OpenTreeFlags::OPEN_TREE_CLOEXEC;
+        mount::open_tree(from, path, flags | OpenTreeFlags::AT_RECURSIVE | OpenTreeFlags::AT_EMPTY_PATH)
+    }
+
+    fn attach(&self) -> anyhow::Result<()> {
+        self.attach_at(&self.at)
+    }
+
+    fn attach_at(&self, path: &Path) -> anyhow::Result<()> {
+        let attach = || -> io::Result<()> {
+            if FileType::from_raw_mode(rustix::fs::fstat(&self.mount)?.st_mode) == FileType::Directory {
+                fs::create_dir_all(path)?;
+            } else if !path.exists() {
+                path.parent().map_or(Ok(()), fs::create_dir_all)?;
+                File::create(path)?;
+            }
+            let flags = MoveMountFlags::MOVE_MOUNT_F_EMPTY_PATH | MoveMountFlags::MOVE_MOUNT_T_SYMLINKS;
+            Ok(mount::move_mount(&self.mount, "", CWD, path, flags)?)
+        };
+        attach().with_context(|| format!("mounting {}", self.at.display()))
+    }
+}

@@ -1,0 +1,230 @@
+//! The runtime's side of its keeper. It is started with the first real container, so others pay nothing for it. All but
+//! waiting for an end blocks.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, Shutdown};
+use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::os::unix::process::CommandExt;
+use std::process::Stdio;
+use std::sync::Arc;
+use std::time::Duration;
+
+use parking_lot::Mutex;
+use rustix::io::Errno;
+use rustix::process::Signal;
+use squall_process::flags::ProcessImages;
+use squall_proto::squall::cri::v1 as cri;
+use tokio::io::AsyncReadExt;
+
+use super::console::Streams;
+use crate::keeper::in_role;
+use crate::keeper::wire::{self, Launch, Numbering, Place, Request, RoomPlan, Root};
+use crate::runtime::app::KILLED;
+use crate::runtime::gate::Gate;
+use crate::runtime::network::Network;
+
+/// How long the keeper and a new process may take to answer.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// The keeper of this process, if it has needed one.
+pub struct Keepers {
+    how: ProcessImages,
+    current: Mutex<Option<Arc<Keeper>>>,
+}
+
+/// A keeper that has started.
+pub struct Keeper {
+    /// Why it makes no rooms, if so.
+    pub without_rooms: Option<String>,
+    line: Mutex<UnixStream>,
+    process: Mutex<std::process::Child>,
+}
+
+/// The namespaces of a pod, and their way to the cluster.
+pub struct Room {
+    /// The way to the cluster.
+    pub gate: Gate,
+    spaces: Arc<[OwnedFd; 4]>,
+}
+
+/// A program that runs. It is killed when this is dropped.
+pub struct Child {
+    /// Its number on the machine.
+    pub pid: i32,
+    /// A handle that never means another process.
+    pub handle: Arc<OwnedFd>,
+    end: tokio::net::UnixStream,
+}
+
+impl Keepers {
+    /// Begins without a keeper; `None` if no program is to run.
+    pub fn of(how: ProcessImages) -> Option<Self> {
+        (how != ProcessImages::Off).then(|| Self { how, current: Mutex::default() })
+    }
+
+    /// Returns a keeper that lives.
+    pub fn get(&self) -> io::Result<Arc<Keeper>> {
+        let mut current = self.current.lock();
+        if let Some(keeper) = current.as_ref().filter(|keeper| matches!(keeper.process.lock().try_wait(), Ok(None))) {
+            return Ok(keeper.clone());
+        }
+        let keeper = if self.how == ProcessImages::Plain {
+            Keeper::start(Some("the cluster has --process-images plain".to_owned()))
+        } else {
+            Keeper::start(None).and_then(Keeper::tried).or_else(|error| {
+                if is_passing(&error) {
+                    return Err(error);
+                }
+                let reason = format!("Linux allows no namespaces here ({error})");
+                tracing::warn!("{reason}");
+                if self.how == ProcessImages::Auto {
+                    Keeper::start(Some(reason))
+                } else {
+                    Err(io::Error::other(reason))
+                }
+            })
+        };
+        Ok(current.insert(Arc::new(keeper?)).clone())
+    }
+
+    /// Ends all programs, and waits until they are gone.
+    pub fn end(&self) {
+        self.current.lock().take().inspect(|keeper| keeper.end());
+    }
+}
+
+impl Keeper {
+    fn start(without_rooms: Option<String>) -> io::Result<Self> {
+        let (line, theirs) = talk()?;
+        // In a group of its own, it outlives a signal to the runtime's, and cleans up.
+        let process = in_role("keeper").stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).process_group(0).spawn()?;
+        let keeper = Self { without_rooms, line: Mutex::new(line), process: Mutex::new(process) };
+        wire::send(&keeper.line.lock(), &keeper.without_rooms.is_none(), &[])?;
+        wire::answered::<(), 0>(&keeper.line.lock())?;
+        Ok(keeper)
+    }
+
+    /// Makes a container without a program: a machine may allow some steps of that, and not all.
+    fn tried(self) -> io::Result<Self> {
+        let plan =
+            RoomPlan { address: Ipv4Addr::new(127, 64, 0, 2), host_name: "trial".to_owned(), sysctls: Vec::new() };
+        let ((), files): (_, [OwnedFd; 8]) = wire::answered(&self.ask(&Request::Room(plan), &[])?)?;
+        let place = Place::New(Root::default());
+        let launch =
+            Launch { words: Vec::new(), environment: Vec::new(), folder: "/".into(), is_terminal: false, place };
+        self.launch_in(&launch, Streams::open(false, false)?.1, &files[..4], None)?;
+        tokio::task::spawn_blocking(move || drop(files));
+        Ok(self)
+    }
+
+    fn end(&self) {
+        let ended = self.line.lock().shutdown(Shutdown::Both).and_then(|()| self.process.lock().wait());
+        if let Err(error) = ended {
+            tracing::warn!(%error, "the keeper may still run");
+        }
+    }
+
+    /// Sends a request. Returns the socket on which its answer comes.
+    fn ask(&self, request: &Request, files: &[BorrowedFd<'_>]) -> io::Result<UnixStream> {
+        let (ours, theirs) = talk()?;
+        wire::send(&self.line.lock(), &(), &[theirs.as_fd()])?;
+        drop(theirs);
+        wire::send(&ours, request, files)?;
+        Ok(ours)
+    }
+
+    /// Makes the room of a pod.
+    pub fn room(self: &Arc<Self>, settings: &cri::Process, network: Network) -> io::Result<Room> {
+        let IpAddr::V4(address) = network.pod().address else { return Err(io::ErrorKind::Unsupported.into()) };
+        let sysctls = settings.sysctls.iter().map(|sysctl| (sysctl.name.clone(), sysctl.value.clone())).collect();
+        let plan = RoomPlan { address, host_name: settings.host_name.clone(), sysctls };
+        let ((), [net, uts, ipc, mounts, sockets @ ..]): (_, [OwnedFd; 8]) =
+            wire::answered(&self.ask(&Request::Room(plan), &[])?)?;
+        let spaces = Arc::new([net, uts, ipc, mounts]);
+        let (keeper, own) = (self.clone(), spaces.clone());
+        let opener = move || {
+            let ((), sockets) =
+                wire::answered::<_, { wire::FILES }>(&keeper.ask(&Request::Sockets, &[own[0].as_fd()])?)?;
+            Ok(sockets.into())
+        };
+        Ok(Room { gate: Gate::open(network, address, sockets, Arc::new(opener))?, spaces })
+    }
+
+    /// Starts a program with these streams. It sees the processes that `beside` sees, if that is given.
+    pub fn launch(
+        &self,
+        launch: &Launch,
+        streams: [OwnedFd; 3],
+        room: Option<&Room>,
+        beside: Option<&OwnedFd>,
+    ) -> io::Result<Child> {
+        let place = room.map_or(beside.map_or(&[][..], std::slice::from_ref), |room| room.spaces.as_slice());
+        self.launch_in(launch, streams, place, beside)
+    }
+
+    fn launch_in(
+        &self,
+        launch: &Launch,
+        streams: [OwnedFd; 3],
+        place: &[OwnedFd],
+        beside: Option<&OwnedFd>,
+    ) -> io::Result<Child> {
+        let numbering = match (&launch.place, beside) {
+            (Place::Plain, _) => Numbering::Host,
+            (Place::New(_) | Place::Beside, Some(_)) => Numbering::Shared,
+            (Place::New(_) | Place::Beside, None) => Numbering::Own,
+        };
+        let (orders, theirs) = talk()?;
+        let files: Vec<_> = [theirs.as_fd()].into_iter().chain(beside.map(AsFd::as_fd)).collect();
+        let end = self.ask(&Request::Start(numbering), &files)?;
+        drop(theirs);
+        let (pid, [handle]) = wire::answered(&end)?;
+        end.set_nonblocking(true)?;
+        let child = Child { pid, handle: Arc::new(handle), end: tokio::net::UnixStream::from_std(end)? };
+        wire::send(&orders, launch, &streams.iter().chain(place).map(AsFd::as_fd).collect::<Vec<_>>())?;
+        match wire::answered::<(), 0>(&orders) {
+            Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
+            _ => Ok(child),
+        }
+    }
+}
+
+impl Drop for Keeper {
+    fn drop(&mut self) {
+        self.end();
+    }
+}
+
+/// Whether an error says that the machine is short of something now, and not that it forbids rooms. Those of the keeper
+/// arrive as text.
+fn is_passing(error: &io::Error) -> bool {
+    let (text, shortages) = (error.to_string(), [Errno::AGAIN, Errno::NOMEM, Errno::MFILE, Errno::NFILE]);
+    text.contains("ulimit") || shortages.iter().any(|shortage| text.contains(&shortage.to_string()))
+}
+
+/// Returns our end of a conversation, and the other one.
+fn talk() -> io::Result<(UnixStream, UnixStream)> {
+    let (ours, theirs) = UnixStream::pair()?;
+    ours.set_read_timeout(Some(PATIENCE))?;
+    ours.set_write_timeout(Some(PATIENCE))?;
+    Ok((ours, theirs))
+}
+
+impl Child {
+    /// Sends a signal, unless the program has ended.
+    pub fn signal(&self, signal: Signal) {
+        rustix::process::pidfd_send_signal(&*self.handle, signal).ok();
+    }
+
+    /// Waits for the exit code. Without its keeper, it was killed.
+    pub async fn ended(&mut self) -> i32 {
+        self.end.read_u8().await.map_or(KILLED, i32::from)
+    }
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        self.signal(Signal::KILL);
+    }
+}

@@ -1,0 +1,190 @@
+//! Decides what a real container runs, with which variables and files, and makes the folders that it mounts.
+
+use std::collections::BTreeMap;
+use std::fs::{self, File, Permissions};
+use std::io::{self, Read, Seek, SeekFrom};
+use std::net::SocketAddr;
+use std::os::unix::fs::{PermissionsExt, symlink};
+use std::path::{Path, PathBuf};
+
+use squall_process::carried::{carrier, is_forbidden};
+use squall_proto::squall::cri::v1 as cri;
+
+use super::Wanted;
+use crate::catalogue::{Image, Installed, SEARCH_PATH};
+use crate::keeper::wire::{Launch, Place, Root, Volume};
+use crate::runtime::farewell::LONGEST;
+use crate::volumes::bundle::{ACCOUNT, Bundle, Filled, place};
+use crate::volumes::places::of_account;
+
+/// The file with the message of a container, in its own folder.
+const MESSAGE: &str = "termination-log";
+/// The sizes of `/dev/shm`, as with containerd, of a volume in memory that names none, and of the largest one.
+const SHARED_MEMORY: u64 = 64 << 20;
+const IN_MEMORY: u64 = 256 << 20;
+const MOST_IN_MEMORY: u64 = 1 << 30;
+
+/// The start of a container.
+pub struct Orders {
+    /// The orders of its process.
+    pub launch: Launch,
+    /// The folder with what it has for itself.
+    pub own: PathBuf,
+    /// The folders on disk that it may write to.
+    pub written: Vec<PathBuf>,
+}
+
+impl Orders {
+    /// Prepares the files of a container, which is in a room or a plain process.
+    pub fn of(wanted: &Wanted, settings: &cri::Process, is_in_room: bool) -> io::Result<Self> {
+        let Wanted { request, program, places, .. } = wanted;
+        if program.root.is_some() && !is_in_room {
+            return Err(io::Error::other("an image with a `root` cannot run as a plain process: it needs namespaces"));
+        }
+        let bundle = match Bundle::read(&places.bundle(&request.pod_uid, &request.name)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Bundle::default(),
+            read => read?,
+        };
+        let own = std::path::absolute(places.own(&request.pod_uid, &wanted.id))?;
+        fs::create_dir_all(&own).and_then(|()| fs::write(own.join(MESSAGE), ""))?;
+        let volumes = volumes(wanted, &bundle, &own)?;
+        let is_written = |volume: &&Volume| !volume.is_read_only && (volume.memory.is_none() || !is_in_room);
+        let written = volumes.iter().filter(is_written).map(|volume| volume.folder.join(&volume.inside));
+        let mut written: Vec<PathBuf> = written.collect();
+        written.sort();
+        written.dedup_by(|inner, outer| inner.starts_with(outer));
+        let asked = Some(PathBuf::from(&bundle.working_folder)).filter(|folder| folder.is_absolute());
+        let mut told = told(wanted, settings, is_in_room);
+        let (place, folder) = if is_in_room {
+            let texts = [
+                ("/etc/hosts", wanted.network.pod().hosts_file(&settings.host_name)),
+                ("/etc/hostname", format!("{}\n", settings.host_name)),
+                ("/etc/resolv.conf", settings.resolver.clone()),
+            ];
+            let root = Root {
+                base: program.root.clone(),
+                given: program.files.clone(),
+                hidden: std::env::current_dir()?,
+                volumes,
+                texts: texts.map(|(path, text)| (path.to_owned(), text)).into(),
+                is_read_only: bundle.is_read_only,
+                user: (settings.user, settings.group),
+            };
+            (Place::New(root), asked.or_else(|| program.workdir.clone()).unwrap_or_else(|| "/".into()))
+        } else {
+            let root = own.join("root");
+            link(&root, volumes)?;
+            told.extend(["HOME", "POD_ROOT"].map(|name| (name.to_owned(), root.display().to_string())));
+            (Place::Plain, program.workdir.clone().unwrap_or(root))
+        };
+        told.extend(program.env.clone());
+        told.extend(request.environment.iter().map(|variable| (variable.name.clone(), variable.value.clone())));
+        let (words, environment) = (words(program, request), told.into_iter().collect());
+        Ok(Self { launch: Launch { words, environment, folder, is_terminal: settings.tty, place }, own, written })
+    }
+}
+
+/// Kubernetes: `command` replaces the entry point and its arguments, and `args` the arguments. A command with the name of
+/// the program means the program, wherever the real image has it.
+fn words(program: &Installed, request: &cri::StartContainerRequest) -> Vec<String> {
+    let Some((first, rest)) = request.command.split_first() else {
+        return [&program.command[..], if request.args.is_empty() { &program.args } else { &request.args }].concat();
+    };
+    let is_meant = |own: &&String| program.root.is_none() && Path::new(own).file_name() == Path::new(first).file_name();
+    let first = program.command.first().filter(is_meant).unwrap_or(first);
+    [std::slice::from_ref(first), rest, &request.args].concat()
+}
+
+/// Returns the variables that each program has, unless its image or its pod says otherwise.
+fn told(wanted: &Wanted, settings: &cri::Process, is_in_room: bool) -> BTreeMap<String, String> {
+    let declared = wanted.request.ports.first().and_then(|port| u16::try_from(*port).ok());
+    let address = SocketAddr::new(wanted.network.pod().address, declared.unwrap_or(Image::USUAL_PORT));
+    let port = carrier(address).filter(|_| !is_in_room && is_forbidden(address)).unwrap_or(address).port();
+    let path = std::env::var("PATH").ok().filter(|_| !is_in_room);
+    let all = [
+        ("PATH", path.unwrap_or_else(|| SEARCH_PATH.to_owned())),
+        ("HOME", if settings.user == 0 { "/root" } else { "/" }.to_owned()),
+        ("HOSTNAME", settings.host_name.clone()),
+        ("POD_IP", address.ip().to_string()),
+        ("PORT", port.to_string()),
+    ];
+    let terminal = settings.tty.then(|| ("TERM", "xterm".to_owned()));
+    all.into_iter().chain(terminal).map(|(name, value)| (name.to_owned(), value)).collect()
+}
+
+/// Returns what a container mounts: what each has, and then its own volumes, which may cover that.
+fn volumes(wanted: &Wanted, bundle: &Bundle, own: &Path) -> io::Result<Vec<Volume>> {
+    let (places, uid) = (&wanted.places, &wanted.request.pod_uid);
+    let whole = |folder: PathBuf, at: &str| Volume { folder, at: place(at), ..Volume::default() };
+    let mut all = vec![Volume { memory: Some(SHARED_MEMORY), ..whole(places.pod(uid).join("shm"), "/dev/shm") }];
+    let message = Volume { inside: MESSAGE.to_owned(), ..whole(own.to_owned(), &wanted.request.message_path) };
+    let account = Volume { is_read_only: true, ..whole(places.path(&of_account(uid)), ACCOUNT) };
+    all.extend([message, account].into_iter().filter(|volume| !volume.at.is_empty() && volume.folder.exists()));
+    for mount in &bundle.mounts {
+        // A small volume is memory too, so that it can be full.
+        let memory = match (mount.is_in_memory && mount.filled == Filled::Containers, mount.bytes) {
+            (true, bytes) => Some(bytes.map_or(IN_MEMORY, |bytes| bytes.min(MOST_IN_MEMORY))),
+            (false, bytes) => bytes.filter(|bytes| *bytes <= IN_MEMORY),
+        };
+        let (inside, is_file, is_read_only) = (mount.inside.clone(), mount.is_file, mount.is_read_only);
+        all.push(Volume { inside, is_file, is_read_only, memory, ..whole(places.path(&mount.folder), &mount.at) });
+    }
+    for volume in &mut all {
+        volume.folder = std::path::absolute(&volume.folder)?;
+        if !volume.folder.exists() {
+            fs::create_dir_all(&volume.folder)?;
+            fs::set_permissions(&volume.folder, Permissions::from_mode(0o777))?;
+        }
+    }
+    Ok(all)
+}
+
+/// Makes a folder with links where a container would have its volumes.
+fn link(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
+    fs::create_dir_all(root.join("run")).and_then(|()| fs::create_dir_all(root.join("var")))?;
+    symlink("../run", root.join("var/run"))?;
+    // The deepest first: a volume within another one leaves no room for the link to that.
+    volumes.sort_by_key(|volume| std::cmp::Reverse(volume.at.len()));
+    for volume in volumes {
+        let (at, from) = (root.join(volume.at.trim_start_matches('/')), volume.folder.join(&volume.inside));
+        if !at.exists() {
+            [at.parent(), Some(from.as_path()).filter(|from| !from.exists())]
+                .into_iter()
+                .flatten()
+                .try_for_each(fs::create_dir_all)?;
+            symlink(from, at)?;
+        }
+    }
+    Ok(())
+}
+
+/// Reads the end of the message in the own folder of a container.
+pub fn message(own: &Path) -> io::Result<String> {
+    let (mut file, mut bytes) = (File::open(own.join(MESSAGE))?, Vec::new());
+    let longest = u64::try_from(LONGEST).unwrap_or(u64::MAX);
+    file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(longest)))?;
+    file.take(longest).read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn command_and_args_replace_what_they_do_in_kubernetes() {
+        let split = |text: &str| text.split_whitespace().map(str::to_owned).collect::<Vec<_>>();
+        let program = Installed { command: split("/home/me/web serve"), args: split("-v"), ..Installed::default() };
+        for (command, args, expected) in [
+            ("", "", "/home/me/web serve -v"),
+            ("", "-q", "/home/me/web serve -q"),
+            ("sh -c", "", "sh -c"),
+            ("sh -c", "true", "sh -c true"),
+            ("/app/web migrate", "-q", "/home/me/web migrate -q"),
+        ] {
+            let request =
+                cri::StartContainerRequest { command: split(command), args: split(args), ..Default::default() };
+            assert_eq!(words(&program, &request).join(" "), expected);
+        }
+    }
+}

@@ -1,0 +1,143 @@
+//! Containers whose image is simulated: their start, and commands in them.
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::time::Duration;
+
+use bytes::Bytes;
+use squall_process::carried::{carrier, refused};
+use squall_proto::squall::cri::v1 as cri;
+use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use tokio::sync::{mpsc, watch};
+use tokio::time::Instant;
+
+use super::app::{self, Order};
+use super::command::{Command, follow};
+use super::files::{Contents, Files};
+use super::log::Log;
+use super::network::Network;
+use super::program::{self, Chosen, Program, Read};
+use super::site::Site;
+use super::surroundings::Surroundings;
+use super::usage::Meter;
+use super::value::readable;
+use crate::catalogue::{Image, Nature};
+use crate::volumes::places::Places;
+
+/// The message about a command that is to end.
+const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once with exit code 0";
+
+/// A simulated container.
+#[derive(Clone)]
+pub struct Simulated {
+    /// The surroundings of its programs.
+    pub place: Surroundings,
+    /// Whether it is a shell that waits for somebody to type.
+    waits: bool,
+}
+
+impl Simulated {
+    /// Returns a container with this id, its program, and sentences on what is not as its pod says.
+    pub fn of(
+        mut request: cri::StartContainerRequest,
+        id: &str,
+        image: Image,
+        (network, places, second): (Network, Places, Duration),
+    ) -> (Self, Program, Vec<String>) {
+        // One with a port is a server, whatever its pod says of restarts.
+        request.runs_once &= request.ports.is_empty();
+        let contents = if image.nature == Nature::Server { Contents::Application } else { Contents::System };
+        let files = Files::new(places, &request.pod_uid, &request.name, id, contents);
+        let read = |path: &str| files.text(path);
+        let chosen = program::choose(&image, &request, &read);
+        let warnings = warnings(&chosen, &image, &request, (network.pod().address, &read));
+        let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
+        let any_port = image.port.is_none().then(|| declared.unwrap_or(Image::USUAL_PORT));
+        if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
+            // A real one would write whatever it needs. Of agnhost, everything is known.
+            files.open_up();
+        }
+        let place = Surroundings {
+            image: Arc::new(image),
+            network: network.with_any_port(any_port),
+            second,
+            environment: request.environment.into(),
+            files,
+            began: Instant::now(),
+            runs_once: request.runs_once,
+            meter: Arc::new(Meter::new(second, Instant::now())),
+        };
+        (Self { place, waits: chosen.program == Program::Terminal }, chosen.program, warnings)
+    }
+
+    /// Runs a command, or attaches to the container's process. Returns the exit code.
+    pub async fn exec(
+        self,
+        request: cri::ExecRequest,
+        (stdin, output): (mpsc::Receiver<Bytes>, &mpsc::Sender<Piece>),
+        log: Arc<Log>,
+        orders: watch::Sender<Order>,
+    ) -> i32 {
+        let leaves = self.waits && request.stdin && request.command.is_empty();
+        let words = if leaves { vec!["sh".to_owned()] } else { request.command };
+        if words.is_empty() {
+            return follow(output, stdin, log, request.tty).await;
+        }
+        let command =
+            Command { words, stdin: request.stdin.then_some(stdin), tty: request.tty, output: output.clone() };
+        let code = command.run(&self.place).await;
+        if !leaves {
+            return code;
+        }
+        orders.send_replace(Order::Leave(code));
+        // Kubernetes: the exit code is that of the container, and attaching to it has succeeded.
+        0
+    }
+
+    /// Returns the message that it has left in a file, and removes its files.
+    pub fn take_message(&self, path: &str) -> String {
+        let written = self.place.files.seen_from("/").read(path).map(|value| readable(&value.text).into_owned());
+        self.place.files.clear();
+        written.unwrap_or_default()
+    }
+}
+
+/// Says what is not as the pod of a container asks for.
+fn warnings(
+    chosen: &Chosen,
+    image: &Image,
+    request: &cri::StartContainerRequest,
+    (ip, read): (IpAddr, Read<'_>),
+) -> Vec<String> {
+    let ignored = chosen.ignored.as_ref().map(|command| match chosen.program {
+        Program::Command(..) if request.runs_once && !program::is_server(command) => {
+            format!("The command {command:?} {NOT_SIMULATED}")
+        }
+        _ => format!("The command {command:?} has no effect: simulated containers run as their image does"),
+    });
+    let hooks = request.hooks.iter().filter_map(|hook| program::unsimulated(&hook.command, image, read));
+    let hooks = hooks.map(|command| format!("The command {command:?} of a hook {NOT_SIMULATED}"));
+    let ports = match &chosen.program {
+        Program::Server(server) | Program::Command(_, Some(server)) => server.ports.as_slice(),
+        _ => &[],
+    };
+    ignored
+        .into_iter()
+        .chain(hooks)
+        .chain(carried(ip, ports, "another one carries it, which the container's log names"))
+        .collect()
+}
+
+/// Says which of these ports of a pod are served at another one, and what follows if one is taken.
+pub fn carried(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
+    ports.iter().filter_map(move |port| {
+        let address = SocketAddr::new(ip, *port);
+        // Without a listener, the port is free again at once.
+        let bound = app::open(address).and_then(|socket| socket.local_addr()).ok()?;
+        match carrier(address) {
+            _ if bound == address => None,
+            Some(carrier) if bound == carrier => Some(refused(address, carrier)),
+            _ => Some(format!("Port {port} is taken: {if_taken}")),
+        }
+    })
+}
