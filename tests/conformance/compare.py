@@ -4,13 +4,14 @@
     compare.py WAY EXPECTED TESTS OUTPUT            prints the differences and the sums
     compare.py WAY EXPECTED TESTS OUTPUT --write    replaces EXPECTED by the results; a new failure gets the reason "?"
 
-WAY says whose controllers worked in the cluster: squall or kubernetes.
+WAY is squall, kubernetes (its controllers worked in the cluster) or processes (the tests' programs were real).
 
 TESTS is the JSON report of a dry run, which names every test. OUTPUT is the output of the run, which names only the failures:
 a run of many processes leaves no report. A test that skips itself is taken for one that passes, and counted.
 
 A line of EXPECTED is a result (pass, fail or flaky), a reason and the name of a test, separated by tabs. A flaky test may
-have either result. Where the ways differ, the result has two parts: pass/fail passes with Squall's controllers only.
+have either result. Where the ways differ, the result has a part for each, in that order. One that is left out is
+like the first: pass/fail fails with Kubernetes' controllers only.
 """
 
 import collections
@@ -19,18 +20,18 @@ import re
 import sys
 
 
-WAYS = ["squall", "kubernetes"]
+WAYS = ["squall", "kubernetes", "processes"]
 
 
 def read_expected(path):
-    """Returns the results of both ways and the reason by name."""
+    """Returns the results of all ways and the reason by name."""
     expected = {}
     with open(path, encoding="utf-8") as lines:
         for line in lines:
             if line.strip() and not line.startswith("#"):
                 result, reason, name = line.rstrip("\n").split("\t")
-                both = result.split("/")
-                expected[name] = (both if len(both) > 1 else both * 2, reason)
+                ways = result.split("/")
+                expected[name] = (ways + ways[:1] * (len(WAYS) - len(ways)), reason)
     return expected
 
 
@@ -66,14 +67,16 @@ def write(path, way, expected, results):
     with open(path, "w", encoding="utf-8") as file:
         file.writelines(head)
         for name, result in sorted(results.items()):
-            both, reason = expected.get(name, ([result] * 2, "?"))
-            if both[way] != "flaky":
-                both[way] = result
-            if both == ["pass"] * 2:
+            ways, reason = expected.get(name, ([result] * len(WAYS), "?"))
+            if ways[way] != "flaky":
+                ways[way] = result
+            if ways == ["pass"] * len(WAYS):
                 reason = "-"
             elif reason == "-":
                 reason = "?"
-            file.write(f"{'/'.join(dict.fromkeys(both))}\t{reason}\t{name}\n")
+            while len(ways) > 1 and ways[-1] == ways[0]:
+                ways = ways[:-1]
+            file.write(f"{'/'.join(ways)}\t{reason}\t{name}\n")
 
 
 def main():
@@ -86,8 +89,8 @@ def main():
         expected = read_expected(expected_path)
     wrong = []
     for name, result in sorted(results.items()):
-        both, reason = expected.get(name, (["nothing"] * 2, "-"))
-        wanted = both[way]
+        ways, reason = expected.get(name, (["nothing"] * len(WAYS), "-"))
+        wanted = ways[way]
         if result == "fail" and wanted not in ("fail", "flaky"):
             wrong.append(f"fails, and {wanted} was expected: {name}")
         elif result == "fail" and reason in ("-", "?"):
