@@ -150,7 +150,8 @@ fn last_end(pod: &Pod, facts: &Facts, container: &str) -> Option<String> {
     let statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
     let status = statuses.into_iter().find(|status| status.name == container)?;
     let ended = status.last_state.terminated.as_ref().or(status.state.terminated.as_ref())?;
-    Some(format!("; its last run ended with exit code {} ({})", ended.exit_code, ended.reason))
+    let why = if ended.reason == "StartError" { format!(": {}", trimmed(&ended.message)) } else { String::new() };
+    Some(format!("; its last run ended with exit code {} ({}{why})", ended.exit_code, ended.reason))
 }
 
 /// Whether the postStart hook of a container has failed since its last start.

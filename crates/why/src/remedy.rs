@@ -24,6 +24,13 @@ impl Answer {
             return Some(remedy);
         }
         Some(match self.gate? {
+            "Image" if says.contains("no program for image") => {
+                "build the program, or correct its path or its entry in the catalogue".to_owned()
+            }
+            // It has written nothing.
+            "CrashLoop" if says.contains("(StartError") => {
+                "correct its command, or what its image lacks for that".to_owned()
+            }
             "Image" => login(says).unwrap_or_else(|| image(says)),
             "CrashLoop" if says.contains("postStart hook failed") => "correct its postStart hook".to_owned(),
             "CrashLoop" if says.contains("(OOMKilled)") => {
@@ -258,6 +265,11 @@ mod tests {
                 "Image",
                 "has container c waiting (ImagePullBackOff): Back-off pulling image \"ngnix:1.161\"".to_owned(),
                 "correct the name of the image (did you mean nginx:1.161?), or publish it",
+            ),
+            (
+                "Image",
+                "has container c waiting (ErrImagePull): no program for image \"process:./a\"".to_owned(),
+                "build the program, or correct its path or its entry in the catalogue",
             ),
             (
                 "CrashLoop",

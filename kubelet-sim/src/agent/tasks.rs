@@ -1,6 +1,7 @@
 //! The actions for a container that take a while: each runs in its own task and sends its result to the worker.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, HostAlias, LifecycleHandler, Pod};
@@ -152,7 +153,16 @@ impl ContainerTask {
         let problem = match timeout(ending.grace, self.target(id).hook(hook)).await {
             Ok(Ok(())) => return,
             Ok(Err(problem)) => self.failure(hook, problem),
-            Err(_) => "not completed within the grace period".to_owned(),
+            Err(_) => {
+                if self.is_real && self.tools.timing.seconds(1) < Duration::from_secs(1) {
+                    let text = format!(
+                        "The preStop hook runs in real time, and its grace period lasted {:.1?}; --timing k8s gives it all of it",
+                        ending.grace
+                    );
+                    self.record(EventType::Warning, "NotAsInKubernetes", text);
+                }
+                "not completed within the grace period".to_owned()
+            }
         };
         tracing::warn!(pod = self.object.name, container = self.container.name, problem, "a preStop hook failed");
         self.record(EventType::Warning, "FailedPreStopHook", "PreStopHook failed".to_owned());

@@ -72,17 +72,17 @@ impl Process {
     /// # Errors
     /// If one is missing: a sentence for users.
     pub fn find(&self, folder: &Path) -> Result<Installed, String> {
-        let found = |path: &PathBuf| {
+        let found = |field: &str, path: &PathBuf| {
             let whole = folder.join(path);
-            whole.canonicalize().map_err(|error| format!("{}: {error}", whole.display()))
+            whole.canonicalize().map_err(|error| format!("its `{field}`, {}: {error}", whole.display()))
         };
         let Self { mut command, args, env, workdir, files, root } = self.clone();
         let first = command.first_mut().filter(|first| !first.is_empty()).ok_or("it names no program")?;
-        let mut files = files.iter().map(found).collect::<Result<Vec<_>, _>>()?;
-        if let Some(root) = root.as_ref().map(found).transpose()? {
+        let mut files = files.iter().map(|path| found("files", path)).collect::<Result<Vec<_>, _>>()?;
+        if let Some(root) = root.as_ref().map(|path| found("root", path)).transpose()? {
             return Ok(Installed { command, args, env, workdir, files, root: Some(root) });
         }
-        let workdir = workdir.as_ref().map(found).transpose()?;
+        let workdir = workdir.as_ref().map(|path| found("workdir", path)).transpose()?;
         let program = program(first, workdir.as_deref(), folder)?;
         *first = program.to_string_lossy().into_owned();
         files.extend(workdir.clone());
@@ -101,7 +101,12 @@ fn program(word: &str, workdir: Option<&Path>, folder: &Path) -> Result<PathBuf,
     }
     let Some(path) = folders.iter().map(|folder| folder.join(word)).find(|path| path.is_file()) else {
         let hint = if Path::new(word).is_absolute() { String::new() } else { format!(" in {}", folder.display()) };
-        return Err(format!("there is no file {word}{hint}; build it, or give its whole path"));
+        let advice = if word.contains(' ') {
+            "write a command with arguments as a list"
+        } else {
+            "build it, or give its whole path"
+        };
+        return Err(format!("there is no file {word}{hint}; {advice}"));
     };
     let whole =
         path.parent().and_then(|parent| Some(parent.canonicalize().ok()?.join(path.file_name()?))).unwrap_or(path);
@@ -164,6 +169,8 @@ mod tests {
         for (json, reason) in [
             (r#"{"command": []}"#, "names no program"),
             (r#"{"command": "./web"}"#, "there is no file ./web in /"),
+            (r#"{"command": "sh -c true"}"#, "as a list"),
+            (r#"{"command": "sh", "workdir": "none"}"#, "its `workdir`"),
             (r#"{"command": "./src"}"#, "there is no file"),
             (r#"{"command": "./Cargo.toml"}"#, "is not executable"),
             (r#"{"command": "sh", "files": ["none"]}"#, "/none: No such file"),

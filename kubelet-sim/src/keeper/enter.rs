@@ -2,7 +2,8 @@
 //! becomes the program. So nothing of Squall stays in a container.
 
 use std::convert::Infallible;
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, Read, Write};
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::net::UnixStream;
 use std::os::unix::process::CommandExt;
@@ -84,9 +85,24 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
     let error = command.stdin(input).stdout(output).stderr(errors).exec();
     Err(match (error.kind(), program.contains('/')) {
         (io::ErrorKind::NotFound, false) => anyhow!("exec: {program:?}: executable file not found in $PATH"),
-        (io::ErrorKind::NotFound, true) if std::path::Path::new(program).exists() => anyhow!(
-            "exec: {program:?}: its interpreter is not in the container; name that folder in `files` of its image"
-        ),
+        (io::ErrorKind::NotFound, true) if let Ok(file) = File::open(program) => {
+            anyhow!("exec: {program:?}: {}", lacks(file))
+        }
         _ => anyhow!("exec: {program:?}: {error}"),
     })
+}
+
+/// Says why a program is not found although its file is there.
+fn lacks(file: File) -> String {
+    let mut first = Vec::new();
+    // Without its first line, the advice is the general one.
+    drop(BufReader::new(file.take(256)).read_until(b'\n', &mut first));
+    let first = String::from_utf8_lossy(&first);
+    match first.strip_prefix("#!").map(|line| line.trim_end_matches('\n')) {
+        Some(line) if line.ends_with('\r') => format!("its first line is {line:?}; save it with the line ends of Unix"),
+        line => format!(
+            "its interpreter{} is missing; name that folder in `files` of its image",
+            line.map(|line| format!(" {line:?}")).unwrap_or_default()
+        ),
+    }
 }

@@ -134,7 +134,7 @@ impl Containers {
             return Err(missing("the cluster has --process-images off"));
         }
         let program = image.process.as_ref().map(|process| process.find(&plan.program_folder)).transpose();
-        Ok((image, program.map_err(|reason| missing(&reason))?))
+        Ok((image, program.map_err(|reason| Status::not_found(format!("no program for image {name:?}: {reason}")))?))
     }
 
     /// Returns the id of an image, and whether it is present. A program is present as long as its file is.

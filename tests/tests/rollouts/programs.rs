@@ -4,6 +4,7 @@
 
 use std::fs;
 use std::net::TcpListener;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
@@ -132,6 +133,11 @@ async fn ends_are_real(place: &Place, root: &str) {
     }
     place.ctl.succeed(r#"patch pod told -p {"spec":{"activeDeadlineSeconds":1}}"#).await.unwrap();
     place.says(&state("told"), r#""exitCode":7"#).await;
+    fs::write(place.scratch.path().join("crlf"), "#!/bin/sh\r\n").unwrap();
+    fs::set_permissions(place.scratch.path().join("crlf"), fs::Permissions::from_mode(0o755)).unwrap();
+    place.ctl.succeed("run crlf --image=process:./crlf").await.unwrap();
+    place.says("why pod crlf", "save it with the line ends of Unix").await;
+    place.says("why pod crlf", "correct its command").await;
     place.ctl.succeed("run absent --image=process:./absent").await.unwrap();
     place.says(&state("absent"), "there is no file ./absent in /").await;
 }
