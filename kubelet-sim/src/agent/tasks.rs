@@ -111,7 +111,7 @@ impl ContainerTask {
         contents.service_links = service_links::variables(&self.tools.services.all(), pod);
         let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.tools.host_ip, node: node::capacity() };
         let variables = environment::variables(pod, container, &contents, downward);
-        // Of simulated ones, only a command can look at files by itself.
+        // A simulated container needs the token only if it has a command.
         if self.is_real || !container.command.is_empty() || !container.args.is_empty() {
             self.tools.volumes.set_up_account(client, pod).await;
         }

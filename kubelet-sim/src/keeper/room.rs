@@ -1,4 +1,4 @@
-//! Makes a room: the namespaces that the containers of a pod share. Its network leads nowhere. What is sent there arrives at
+//! Makes a room: the namespaces that the containers of a pod share. Its network leads nowhere. Its packets arrive at
 //! a socket that the runtime reads, and nothing of it touches the network of the machine.
 
 use std::fs::{self, File};

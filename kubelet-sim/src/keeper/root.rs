@@ -68,7 +68,7 @@ pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
         given.iter().chain(&volumes).map(|tree| tree.at.as_path()).chain([folder, Path::new("/etc/hosts")]).collect();
     move_in(&layers, &targets).context("making the root of the container")?;
     furnish(root, &links).context("writing the files of the container")?;
-    // What is there already came with the image, or with a folder that was given before.
+    // A file may exist already, as a part of the image or of a folder that was given before.
     for tree in given.iter().filter(|tree| tree.at.is_dir() || !tree.at.exists()) {
         tree.attach().and_then(|()| protect(&tree.at))?;
     }
@@ -204,7 +204,7 @@ fn furnish(root: &Root, links: &Links) -> io::Result<()> {
     Ok(())
 }
 
-/// Makes a mount read-only. What else it forbids has to stay.
+/// Makes a mount read-only. It has to keep its other restrictions.
 fn protect(path: &Path) -> anyhow::Result<()> {
     let has = rustix::fs::statvfs(path)?.f_flag;
     let kept = [(Has::NOSUID, MountFlags::NOSUID), (Has::NODEV, MountFlags::NODEV), (Has::NOEXEC, MountFlags::NOEXEC)];

@@ -54,7 +54,7 @@ impl Simulated {
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
         let any_port = image.port.is_none().then(|| declared.unwrap_or(Image::USUAL_PORT));
         if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
-            // A real one would write whatever it needs. Of agnhost, everything is known.
+            // A real one would write whatever it needs. The files of agnhost are all known.
             files.open_up();
         }
         let place = Surroundings {

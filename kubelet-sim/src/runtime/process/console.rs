@@ -108,7 +108,7 @@ async fn next(stream: &mut Receiver) -> Option<Bytes> {
     stream.read_buf(&mut bytes).await.ok().filter(|length| *length > 0).map(|_| bytes.into())
 }
 
-/// Passes on what somebody types until that ends. What the program does not take goes nowhere.
+/// Passes typed input on until it ends. Input is dropped once the program has closed its end.
 async fn type_into(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Bytes>) {
     while let Some(bytes) = stdin.recv().await {
         if let Some(open) = input

@@ -186,7 +186,7 @@ impl Process {
     /// Returns the end of the message that it has left, and removes its files.
     pub fn take_message(&self) -> String {
         let message = orders::message(&self.own).unwrap_or_default();
-        // What is left goes with its pod.
+        // If this fails, the files are removed with their pod.
         let own = self.own.clone();
         tokio::task::spawn_blocking(|| drop(std::fs::remove_dir_all(own)));
         message
