@@ -20,19 +20,69 @@ pub fn documents(text: &str) -> Result<Vec<Value>, String> {
 /// Like `documents`, with the place of each in the file.
 pub fn placed(text: &str) -> Result<Vec<(Value, Place)>, String> {
     if text.len() > MAX_BYTES {
-        return Err(format!("the file is larger than {} MiB", MAX_BYTES >> 20));
+        return Err(too_large());
     }
     let mut documents = Vec::new();
-    for part in split(text)? {
-        let values = in_a_row(part)?;
-        let place = Place::of(text, part, values.len());
-        for value in values {
-            if !value.is_null() {
-                flatten(value, &place, &mut documents)?;
-            }
-        }
+    for section in sections(text) {
+        documents.extend(section.map_err(|error| error.message)?.parse()?);
     }
     Ok(documents)
+}
+
+/// A document that cannot be parsed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SyntaxError {
+    /// The line in the file, from 1 on.
+    pub line: u64,
+    /// What is wrong.
+    pub message: String,
+}
+
+/// Like [`placed`], but continues after a document that cannot be parsed. The line of an error counts from the start of
+/// the file, whereas kubectl's messages count from the start of the document.
+#[must_use]
+pub fn placed_leniently(text: &str) -> (Vec<(Value, Place)>, Vec<SyntaxError>) {
+    if text.len() > MAX_BYTES {
+        return (Vec::new(), vec![SyntaxError { line: 1, message: too_large() }]);
+    }
+    let (mut documents, mut errors) = (Vec::new(), Vec::new());
+    for section in sections(text) {
+        match section.and_then(|section| section.parse().map_err(|message| section.locate(message))) {
+            Ok(parsed) => documents.extend(parsed),
+            Err(error) => errors.push(error),
+        }
+    }
+    (documents, errors)
+}
+
+fn too_large() -> String {
+    format!("the file is larger than {} MiB", MAX_BYTES >> 20)
+}
+
+/// The text between two separators.
+struct Section<'a> {
+    text: &'a str,
+    first_line: u64,
+}
+
+impl Section<'_> {
+    fn parse(&self) -> Result<Vec<(Value, Place)>, String> {
+        let values = in_a_row(self.text)?;
+        let place = Place::of(self.text, self.first_line, values.len());
+        let mut documents = Vec::new();
+        for value in values.into_iter().filter(|value| !value.is_null()) {
+            flatten(value, &place, &mut documents)?;
+        }
+        Ok(documents)
+    }
+
+    /// Finds the line of the error that [`Self::parse`] returned.
+    fn locate(&self, message: String) -> SyntaxError {
+        let Err(error) = yaml::to_json(self.text) else { return SyntaxError { line: self.first_line, message } };
+        let Mistake { place, text } = Mistake::of(&error);
+        let offset = place.map_or(0, |(line, _)| line.saturating_sub(1));
+        SyntaxError { line: self.first_line.saturating_add(offset), message: format!("invalid YAML: {text}") }
+    }
 }
 
 /// Parses one YAML or JSON document.
@@ -180,24 +230,26 @@ pub fn to_yaml(value: &Value) -> String {
     yaml::write(value)
 }
 
-/// Returns the parts between the lines that begin with `---`.
-fn split(text: &str) -> Result<Vec<&str>, String> {
-    let mut parts = Vec::new();
-    let (mut start, mut position) = (0_usize, 0_usize);
-    for line in text.split_inclusive('\n') {
+/// Returns the sections between the lines that begin with `---`, and an error for each such line that has more on it.
+fn sections(text: &str) -> Vec<Result<Section<'_>, SyntaxError>> {
+    let mut sections = Vec::new();
+    let (mut start, mut position, mut first_line) = (0_usize, 0_usize, 1_u64);
+    for (number, line) in (1_u64..).zip(text.split_inclusive('\n')) {
         let end = position.saturating_add(line.len());
         if let Some(rest) = line.strip_prefix("---").map(str::trim) {
+            sections.push(Ok(Section { text: &text[start..position], first_line }));
             if !rest.is_empty() && !rest.starts_with('#') {
-                return Err(format!("invalid Yaml document separator: {rest}"));
+                let message = format!("invalid Yaml document separator: {rest}");
+                sections.push(Err(SyntaxError { line: number, message }));
             }
-            parts.push(&text[start..position]);
             start = end;
+            first_line = number.saturating_add(1);
         }
         position = end;
     }
-    parts.push(&text[start..]);
-    parts.retain(|part| !part.trim().is_empty());
-    Ok(parts)
+    sections.push(Ok(Section { text: &text[start..], first_line }));
+    sections.retain(|section| !section.as_ref().is_ok_and(|section| section.text.trim().is_empty()));
+    sections
 }
 
 fn flatten(value: Value, place: &Place, documents: &mut Vec<(Value, Place)>) -> Result<(), String> {
@@ -289,6 +341,13 @@ mod tests {
         let text = "# a comment\nkind: A\n---\n---\nkind: List\nitems:\n- kind: B\n- kind: C\n---\n{\"kind\": \"D\"}\n";
         let kinds: Vec<Value> = documents(text).unwrap().iter().map(|d| d["kind"].clone()).collect();
         assert_eq!(kinds, [json!("A"), json!("B"), json!("C"), json!("D")]);
+    }
+
+    #[test]
+    fn lenient_parsing_continues_and_counts_lines_from_the_start_of_the_file() {
+        let (documents, errors) = placed_leniently("kind: A\n---\nkind: B\na: b: c\n---\nkind: C\n---\n- 1\n");
+        assert_eq!(documents.iter().map(|(_, place)| place.line("")).collect::<Vec<_>>(), [1, 6]);
+        assert_eq!(errors.iter().map(|error| error.line).collect::<Vec<_>>(), [4, 8]);
     }
 
     #[test]

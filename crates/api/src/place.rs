@@ -1,27 +1,41 @@
 //! Where a manifest and its fields stand in a file.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
 
 use crate::yaml;
 
 /// The place of a document in its file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Place {
-    /// The part of the file between two separators; empty if several documents share it.
-    text: Arc<str>,
-    /// The line on which that begins, from 1 on.
+    /// The section of the file between two separators; empty if several documents share it.
+    section: Arc<Section>,
+    /// The line on which the section begins, from 1 on.
     first: u64,
-    /// The JSON pointer of the document in that part, if it is the item of a list.
+    /// The JSON pointer of the document in the section, if it is the item of a list.
     pointer: String,
 }
 
+/// The text of a section. The lines of its fields are computed on first use, once for all items of a list.
+#[derive(Debug, Default)]
+struct Section {
+    text: Box<str>,
+    lines: OnceLock<BTreeMap<String, u64>>,
+}
+
+impl PartialEq for Section {
+    fn eq(&self, other: &Self) -> bool {
+        self.text == other.text
+    }
+}
+
+impl Eq for Section {}
+
 impl Place {
-    /// The place of a part of a file with so many documents. The part is a slice of the file.
-    pub(crate) fn of(file: &str, part: &str, documents: usize) -> Self {
-        let start = part.as_ptr().addr().saturating_sub(file.as_ptr().addr());
-        let above = file.get(..start).unwrap_or_default().matches('\n').count();
-        let first = u64::try_from(above).unwrap_or(u64::MAX).saturating_add(1);
-        Self { text: if documents == 1 { part.into() } else { "".into() }, first, pointer: String::new() }
+    /// Returns the place of a section that begins on line `first` and contains `documents` documents.
+    pub(crate) fn of(section: &str, first: u64, documents: usize) -> Self {
+        let text = if documents == 1 { section.into() } else { "".into() };
+        Self { section: Arc::new(Section { text, lines: OnceLock::new() }), first, pointer: String::new() }
     }
 
     /// The place of an item of a list.
@@ -32,7 +46,7 @@ impl Place {
     /// Returns the line of a field by its JSON pointer in the document, or that of what it would be in.
     #[must_use]
     pub fn line(&self, field: &str) -> u64 {
-        let lines = yaml::lines(&self.text);
+        let lines = self.section.lines.get_or_init(|| yaml::lines(&self.section.text));
         let mut pointer = format!("{}{field}", self.pointer);
         loop {
             if let Some(line) = lines.get(&pointer) {
@@ -40,13 +54,13 @@ impl Place {
             }
             match pointer.rfind('/') {
                 Some(end) => pointer.truncate(end),
-                None => return self.start(&lines),
+                None => return self.start(lines),
             }
         }
     }
 
     /// The line of the first field. A part may begin with comments.
-    fn start(&self, lines: &std::collections::BTreeMap<String, u64>) -> u64 {
+    fn start(&self, lines: &BTreeMap<String, u64>) -> u64 {
         let first = lines.values().min().copied().unwrap_or(1);
         self.first.saturating_add(first).saturating_sub(1)
     }

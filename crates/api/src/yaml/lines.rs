@@ -12,7 +12,7 @@ use super::{Key, options};
 /// is 1. Nothing for what is no document.
 pub fn lines(text: &str) -> BTreeMap<String, u64> {
     let mut lines = BTreeMap::new();
-    let read = serde_saphyr::from_str_with_options(text, options(DuplicateKeyPolicy::LastWins));
+    let read = serde_saphyr::from_str_with_options(text, options(text, DuplicateKeyPolicy::LastWins));
     if let Ok(tree) = read {
         collect(&tree, &mut String::new(), &mut lines);
     }

@@ -11,7 +11,7 @@ use std::fmt;
 
 use serde::de::{Deserialize, DeserializeOwned, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Value};
-use serde_saphyr::{DuplicateKeyPolicy, Options};
+use serde_saphyr::{Budget, DuplicateKeyPolicy, MergeKeyPolicy, Options};
 
 pub use lines::lines;
 pub use writer::write;
@@ -22,17 +22,34 @@ const EXACT: f64 = 9_007_199_254_740_992.0;
 /// So many numbers of a document may be too large.
 const MAX_TOO_LARGE: usize = 100;
 
-/// Kubernetes: `defaultMode: 0400` is octal, as in YAML 1.1.
-fn options(duplicate_keys: DuplicateKeyPolicy) -> Options {
-    serde_saphyr::options! { duplicate_keys: duplicate_keys, legacy_octal_numbers: true }
+/// The key whose value is merged into the mapping that contains it.
+const MERGE_KEY: &str = "<<";
+
+/// Returns the options for parsing `text`. Kubernetes: `defaultMode: 0400` is octal, as in YAML 1.1.
+fn options(text: &str, duplicate_keys: DuplicateKeyPolicy) -> Options {
+    serde_saphyr::options! { duplicate_keys: duplicate_keys, legacy_octal_numbers: true, budget: Some(budget(text)) }
+}
+
+/// Returns limits that grow with the text, so that the work stays linear and no ordinary file exceeds them. The parser
+/// limits the expansion of aliases separately.
+fn budget(text: &str) -> Budget {
+    let mut budget = Budget::default();
+    let nodes = text.len() / 4;
+    budget.max_nodes = budget.max_nodes.saturating_add(nodes);
+    budget.max_events = budget.max_events.saturating_add(nodes.saturating_mul(2));
+    budget.max_aliases = budget.max_aliases.max(nodes);
+    budget.max_merge_keys = budget.max_merge_keys.max(nodes);
+    budget.enforce_alias_anchor_ratio = false;
+    budget
 }
 
 /// Converts a document. Of several values of a key, the last counts.
 pub fn to_json(text: &str) -> Result<Value, serde_saphyr::Error> {
     let (mut text, mut tries) = (Cow::Borrowed(text), MAX_TOO_LARGE);
     loop {
-        let result: Result<Converted, _> =
-            serde_saphyr::from_str_with_options(&text, options(DuplicateKeyPolicy::LastWins));
+        let mut options = options(&text, DuplicateKeyPolicy::LastWins);
+        options.merge_keys = MergeKeyPolicy::AsOrdinary;
+        let result: Result<Converted, _> = serde_saphyr::from_str_with_options(&text, options);
         let error = result.as_ref().err().filter(|_| tries > 0);
         let Some(quoted) = error.and_then(|error| quote_too_large(&text, error)) else {
             return result.map(|Converted(value)| value);
@@ -53,7 +70,7 @@ fn quote_too_large(text: &str, error: &serde_saphyr::Error) -> Option<String> {
 
 /// Reads a document of a type that is known. Its errors have a place.
 pub fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_saphyr::Error> {
-    serde_saphyr::from_str_with_options(text, options(DuplicateKeyPolicy::Error))
+    serde_saphyr::from_str_with_options(text, options(text, DuplicateKeyPolicy::Error))
 }
 
 /// Makes `3.0` the number 3, as Go does when it writes JSON.
@@ -123,7 +140,19 @@ impl<'de> Visitor<'de> for Converter {
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Value, A::Error> {
         let mut fields = Map::new();
         while let Some((Key(key), Converted(value))) = entries.next_entry()? {
-            fields.insert(key, value);
+            match value {
+                // Unlike the YAML specification, kubectl lets a merge overwrite the keys that come before it.
+                Value::Object(merged) if key == MERGE_KEY => fields.extend(merged),
+                Value::Array(list) if key == MERGE_KEY && list.iter().all(Value::is_object) => {
+                    // The first mapping of the list has precedence.
+                    for item in list.into_iter().rev() {
+                        if let Value::Object(merged) = item {
+                            fields.extend(merged);
+                        }
+                    }
+                }
+                value => drop(fields.insert(key, value)),
+            }
         }
         Ok(fields.into())
     }
@@ -192,6 +221,29 @@ mod tests {
         for bad in ["~: x", "null: x", "{a: b}: x"] {
             assert!(to_json(bad).unwrap_err().to_string().contains("unsupported map key"), "{bad}");
         }
+    }
+
+    /// The results of kubectl 1.32.
+    #[test]
+    fn merge_keys_apply_in_document_order() {
+        for (mapping, expected) in [
+            ("{k: own, <<: *a}", json!({"k": "a"})),
+            ("{<<: *a, k: own}", json!({"k": "own"})),
+            ("{<<: [*a, *b]}", json!({"k": "a", "more": "b"})),
+            ("{<<: *b, <<: *a}", json!({"k": "a", "more": "b"})),
+        ] {
+            let json = to_json(&format!("a: &a {{k: a}}\nb: &b {{k: b, more: b}}\nc: {mapping}")).unwrap();
+            assert_eq!(json["c"], expected, "{mapping}");
+        }
+    }
+
+    #[test]
+    fn many_aliases_and_nodes_are_read_but_alias_bombs_are_not() {
+        let aliases: String = (0..500).map(|index| format!("k{index}: *x\n")).collect();
+        assert_eq!(to_json(&format!("k: &x v\n{aliases}")).unwrap()["k499"], "v");
+        assert_eq!(to_json(&"- item\n".repeat(260_000)).unwrap().as_array().unwrap().len(), 260_000);
+        let level = |n: usize| format!("l{n}: &l{n} [{}]\n", vec![format!("*l{}", n - 1); 9].join(", "));
+        assert!(to_json(&format!("l0: &l0 x\n{}", (1..12).map(level).collect::<String>())).is_err());
     }
 
     #[test]
