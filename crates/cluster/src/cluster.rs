@@ -17,7 +17,7 @@ use crate::options::Options;
 use crate::process::Lifetime;
 use crate::process::ProcessState;
 use crate::ready::Failed;
-use crate::reservation::Reservation;
+use crate::reservation::{Registry, Reservation};
 use crate::signals::Signals;
 use crate::usage::Usage;
 
@@ -37,7 +37,7 @@ impl Cluster {
         if Self::exists(&path) {
             return Self::open(&path, lifetime);
         }
-        let reservation = Reservation::of_unused(options.nodes)?;
+        let reservation = Registry::lock()?.reserve_unused(options.nodes, &path)?;
         Self::of(create(path, options, &reservation, |_| Ok(()))?, lifetime, Some(reservation))
     }
 
@@ -176,7 +176,7 @@ impl Cluster {
 
     /// Keeps other launchers from taking the network while no apiserver listens in it.
     fn keep_network(&self) -> anyhow::Result<()> {
-        if self.reservation.is_some() { Ok(()) } else { Reservation::renew(self.folder.network(), self.folder()) }
+        if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(self.folder.network(), self.folder()) }
     }
 
     /// Starts a member.

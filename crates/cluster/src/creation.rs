@@ -54,7 +54,6 @@ pub fn create(
     let options =
         Options { program_folder: options.program_folder.or_else(|| std::env::current_dir().ok()), ..options };
     let folder = Folder::new(path, Description::new(reservation.network, options));
-    reservation.give_to(folder.path())?;
     if let Err(error) = write_files(&folder, fill) {
         // An unfinished folder would be in the way of the next attempt.
         remove_files(folder.path())?;

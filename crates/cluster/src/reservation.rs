@@ -1,112 +1,140 @@
-//! The choice of a network for a new cluster: one in which nothing listens, and which no other cluster will want back.
+//! Chooses a network for a new cluster: one in which nothing listens, and which no other cluster will want back.
 //!
-//! A cluster that is stopped keeps its network, because its services and pods have addresses there. So each network has
-//! a file, in the user's own temporary folder, that names the folder of its cluster. The clusters of other users are
-//! only noticed while they listen.
+//! A stopped cluster keeps its network, because its services and pods have addresses there. So each network has a file,
+//! in the user's own temporary directory, that names the directory of its cluster. Clusters of other users, or with
+//! another temporary directory, are only noticed while they listen.
+//!
+//! There are two locks. A launcher holds the lock of the whole [`Registry`] for the moment in which it inspects or
+//! changes any file. It holds the lock of a network's file for as long as it has a [`Reservation`]. A launcher that finds
+//! a network locked therefore knows that the network is reserved, and not just being inspected.
 
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom, Write};
-use std::net::TcpListener;
+use std::net::SocketAddr;
 use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail, ensure};
 use rustix::fs::{FlockOperation, flock};
+use tokio::net::TcpSocket;
 
 use crate::addresses::{MAX_EVER_APISERVERS, MAX_NODES, Network};
 use crate::description::Description;
 use crate::guard::{open_lock, own_temporary};
-use crate::process::wait_a_moment;
+use crate::lock::FolderLock;
 use crate::programs::own_name;
 
 /// The longest path that a network's file may name, in bytes.
 const LONGEST_PATH: u64 = 4096;
-/// How often the lock of a network is tried. A launcher that only looks whether the network is free has it for a moment.
-const ATTEMPTS: usize = 50;
+
+/// The files that record which cluster has which network. Other launchers wait while this value exists.
+#[derive(Debug)]
+pub struct Registry {
+    directory: PathBuf,
+    _lock: FolderLock,
+}
 
 /// A network that a new cluster has for itself. While this exists, no other launcher of this user takes it: until the
 /// members listen there, nothing else shows that it is in use.
 #[derive(Debug)]
 pub struct Reservation {
     pub network: Network,
-    /// Locked.
+    _locked: NetworkFile,
+}
+
+/// The open file of one network. Dropping it releases its lock.
+#[derive(Debug)]
+struct NetworkFile {
+    network: Network,
     file: File,
 }
 
-impl Reservation {
-    /// Reserves a network for so many nodes that no cluster has; failing that, one whose cluster is stopped.
-    pub fn of_unused(nodes: usize) -> anyhow::Result<Self> {
+impl Registry {
+    /// Locks this user's registry. The methods consume it, so that the lock is held for one operation only.
+    pub fn lock() -> anyhow::Result<Self> {
+        Self::lock_in(&own_temporary()?)
+    }
+
+    fn lock_in(directory: &Path) -> anyhow::Result<Self> {
+        let lock = FolderLock::take(directory).context("locking the list of cluster networks")?;
+        Ok(Self { directory: directory.to_owned(), _lock: lock })
+    }
+
+    /// Reserves an unused network for the cluster in `owner`; failing that, the network of a stopped cluster.
+    pub fn reserve_unused(self, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
         let mut networks: Vec<Network> = Network::all().collect();
         fastrand::shuffle(&mut networks);
-        // Those that can have many nodes are few.
+        // Few networks have room for many nodes, so those are taken last.
         networks.sort_by_key(|network| network.is_wide());
         networks.retain(|network| nodes <= MAX_NODES || network.is_wide());
         for even_of_stopped_clusters in [false, true] {
             for network in &networks {
-                if let Some(reservation) = Self::lock(*network)?
-                    && (even_of_stopped_clusters || !reservation.has_owner()?)
-                    && network.is_silent()
-                {
-                    return Ok(reservation);
+                let file = self.open(*network)?;
+                if (even_of_stopped_clusters || !file.has_owner()?) && file.try_lock()? && network.is_silent() {
+                    return file.into_reservation(owner);
                 }
             }
         }
         bail!("every network that clusters use is in use; stop a cluster with \"{} cluster down\"", own_name())
     }
 
-    /// Reserves this network for so many nodes, unless a cluster is using it.
-    pub fn of(network: Network, nodes: usize) -> anyhow::Result<Self> {
+    /// Reserves this network for the cluster in `owner`, unless another cluster is using it.
+    pub fn reserve(self, network: Network, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
         ensure!(nodes <= MAX_NODES || network.is_wide(), "{network} has addresses for {MAX_NODES} nodes, not {nodes}");
-        if let Some(reservation) = Self::lock(network)?
-            && network.is_silent()
-        {
-            return Ok(reservation);
+        let file = self.open(network)?;
+        ensure!(file.try_lock()? && network.is_silent(), "the addresses {network} are in use by another cluster");
+        file.into_reservation(owner)
+    }
+
+    /// Records again that the cluster in `owner` has its network: the directory may have been moved since, and nothing
+    /// else keeps the network while an apiserver restarts. Fails if the network is reserved for another cluster.
+    pub fn renew(self, network: Network, owner: &Path) -> anyhow::Result<()> {
+        let file = self.open(network)?;
+        let recorded = file.owner()?;
+        if recorded == owner {
+            return Ok(());
         }
-        bail!("the addresses {network} are in use by another cluster")
+        // If the recorded directory is gone, the cluster was moved while the launcher that created it is still running.
+        ensure!(
+            file.try_lock()? || !recorded.exists(),
+            "the addresses {network} are in use by the cluster in {}; stop that cluster first",
+            recorded.display()
+        );
+        file.set_owner(owner)
     }
 
-    /// Records that this folder's cluster has the network, for as long as there is such a cluster.
-    pub fn give_to(&self, folder: &Path) -> anyhow::Result<()> {
-        let mut file = &self.file;
-        file.set_len(0)
-            .and_then(|()| file.seek(SeekFrom::Start(0)))
-            .and_then(|_| file.write_all(folder.as_os_str().as_bytes()))
-            .with_context(|| format!("recording that {} has {}", folder.display(), self.network))
-    }
-
-    /// Records again that this folder's cluster has its network: the folder may have been moved since, and nothing
-    /// else keeps the network while an apiserver restarts.
-    pub fn renew(network: Network, folder: &Path) -> anyhow::Result<()> {
-        for _ in 0..ATTEMPTS {
-            if let Some(reservation) = Self::lock(network)? {
-                return if reservation.owner()? == folder { Ok(()) } else { reservation.give_to(folder) };
-            }
-            wait_a_moment();
-        }
-        // A launcher that creates a cluster there keeps the lock. The members will say that their address is in use.
-        Ok(())
-    }
-
-    /// Locks the network's file; `None` if another launcher has it.
-    fn lock(network: Network) -> anyhow::Result<Option<Self>> {
-        let path = own_temporary()?.join(network.lock_name());
+    fn open(&self, network: Network) -> anyhow::Result<NetworkFile> {
+        let path = self.directory.join(network.lock_name());
         let file = open_lock(&path).with_context(|| format!("opening {}", path.display()))?;
-        match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-            Ok(()) => Ok(Some(Self { network, file })),
-            Err(rustix::io::Errno::WOULDBLOCK) => Ok(None),
-            Err(error) => Err(error).with_context(|| format!("locking {}", path.display())),
+        Ok(NetworkFile { network, file })
+    }
+}
+
+impl NetworkFile {
+    /// Locks the file. Returns false if another launcher has reserved the network.
+    fn try_lock(&self) -> anyhow::Result<bool> {
+        match flock(&self.file, FlockOperation::NonBlockingLockExclusive) {
+            Ok(()) => Ok(true),
+            Err(rustix::io::Errno::WOULDBLOCK) => Ok(false),
+            Err(error) => Err(error).with_context(|| format!("locking the network {}", self.network)),
         }
     }
 
-    /// Whether the folder that the file names has a cluster with this network. A folder that was moved or removed, or
-    /// that nobody can read, counts for nothing: the file is a hint.
+    /// Turns a locked file into a reservation.
+    fn into_reservation(self, owner: &Path) -> anyhow::Result<Reservation> {
+        self.set_owner(owner)?;
+        Ok(Reservation { network: self.network, _locked: self })
+    }
+
+    /// Whether the recorded directory has a cluster with this network. A directory that was moved or removed, or that
+    /// cannot be read, does not count: the file is a hint.
     fn has_owner(&self) -> anyhow::Result<bool> {
         let description = Description::read(&self.owner()?);
         Ok(description.is_ok_and(|description| description.network == self.network))
     }
 
-    /// Returns the folder that the file names; empty if none.
+    /// Returns the recorded directory; empty if there is none.
     fn owner(&self) -> anyhow::Result<PathBuf> {
         let mut path = Vec::new();
         let mut file = &self.file;
@@ -114,59 +142,165 @@ impl Reservation {
         file.take(LONGEST_PATH).read_to_end(&mut path).context("reading a network's file")?;
         Ok(OsString::from_vec(path).into())
     }
+
+    fn set_owner(&self, owner: &Path) -> anyhow::Result<()> {
+        let mut file = &self.file;
+        file.set_len(0)
+            .and_then(|()| file.seek(SeekFrom::Start(0)))
+            .and_then(|_| file.write_all(owner.as_os_str().as_bytes()))
+            .with_context(|| format!("recording that {} has {}", owner.display(), self.network))
+    }
+}
+
+impl Drop for NetworkFile {
+    fn drop(&mut self) {
+        // Closing is not enough: a child that another thread has forked shares the lock until it calls exec.
+        let _ = flock(&self.file, FlockOperation::Unlock);
+    }
 }
 
 impl Network {
     /// Whether no apiserver listens there, whatever its number.
     fn is_silent(self) -> bool {
-        (0..MAX_EVER_APISERVERS).all(|index| TcpListener::bind(self.apiserver(index)).is_ok())
+        (0..MAX_EVER_APISERVERS).all(|index| self.apiserver(index).parse().is_ok_and(|address| probe(address).is_ok()))
     }
+}
+
+/// Binds a socket, which fails if something listens at the address. The socket does not listen itself, so it cannot
+/// block an apiserver that is starting, even if a forked child inherits it.
+fn probe(address: SocketAddr) -> std::io::Result<TcpSocket> {
+    let socket = TcpSocket::new_v4()?;
+    socket.set_reuseaddr(true)?;
+    socket.bind(address)?;
+    Ok(socket)
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+    use std::net::TcpListener;
+    use std::thread;
 
     use super::*;
     use crate::options::Options;
+    use crate::process::wait_a_moment;
+
+    /// A temporary directory with a private registry.
+    struct Machine(tempfile::TempDir);
+
+    impl Machine {
+        fn new() -> Self {
+            Self(tempfile::tempdir().unwrap())
+        }
+
+        fn registry(&self) -> Registry {
+            Registry::lock_in(self.0.path()).unwrap()
+        }
+
+        fn directory(&self, name: &str) -> PathBuf {
+            let path = self.0.path().join(name);
+            std::fs::create_dir(&path).unwrap();
+            path
+        }
+
+        fn cluster(&self, name: &str, network: Network) -> PathBuf {
+            let path = self.directory(name);
+            Description::new(network, Options::default()).write(&path).unwrap();
+            path
+        }
+
+        fn has_owner(&self, network: Network) -> bool {
+            self.registry().open(network).unwrap().has_owner().unwrap()
+        }
+    }
+
+    /// Returns a network outside [`Network::all`], in which no real cluster on this machine listens.
+    fn private_network() -> Network {
+        serde_json::from_str("61").unwrap()
+    }
 
     #[test]
-    fn two_launchers_do_not_take_the_same_network() {
-        let taken: Vec<Reservation> = (0..8).map(|_| Reservation::of_unused(3).unwrap()).collect();
+    fn concurrent_launchers_get_different_networks() {
+        let machine = Machine::new();
+        let reserve = || machine.registry().reserve_unused(3, Path::new("new")).unwrap();
+        let taken = thread::scope(|scope| [(); 8].map(|()| scope.spawn(reserve)).map(|thread| thread.join().unwrap()));
         let names: BTreeSet<String> = taken.iter().map(|taken| taken.network.lock_name()).collect();
         assert_eq!(names.len(), taken.len());
     }
 
     #[test]
-    fn a_network_belongs_to_its_cluster_even_while_that_is_stopped() {
-        let folder = tempfile::tempdir().unwrap();
-        let reservation = Reservation::of_unused(3).unwrap();
-        assert!(!reservation.has_owner().unwrap());
-        reservation.give_to(folder.path()).unwrap();
-        assert!(!reservation.has_owner().unwrap(), "there is no cluster yet");
-        Description::new(reservation.network, Options::default()).write(folder.path()).unwrap();
-        assert!(reservation.has_owner().unwrap());
-
-        let other = Network::all().find(|network| *network != reservation.network).unwrap();
-        Description::new(other, Options::default()).write(folder.path()).unwrap();
-        assert!(!reservation.has_owner().unwrap(), "its cluster has another network now");
-        reservation.give_to(Path::new("")).unwrap();
-        assert!(!reservation.has_owner().unwrap());
+    fn stopped_cluster_owns_its_network() {
+        let (machine, network) = (Machine::new(), private_network());
+        let directory = machine.directory("cluster");
+        assert!(!machine.has_owner(network));
+        drop(machine.registry().reserve(network, 3, &directory).unwrap());
+        assert!(!machine.has_owner(network), "there is no cluster yet");
+        Description::new(network, Options::default()).write(&directory).unwrap();
+        assert!(machine.has_owner(network));
+        Description::new(Network::all().next().unwrap(), Options::default()).write(&directory).unwrap();
+        assert!(!machine.has_owner(network), "the cluster has another network now");
     }
 
     #[test]
-    fn a_cluster_that_was_moved_keeps_its_network() {
-        let folder = tempfile::tempdir().unwrap();
-        let (old, new) = (folder.path().join("old"), folder.path().join("new"));
-        std::fs::create_dir(&old).unwrap();
-        let reservation = Reservation::of_unused(3).unwrap();
-        let network = reservation.network;
-        Description::new(network, Options::default()).write(&old).unwrap();
-        reservation.give_to(&old).unwrap();
-        std::fs::rename(&old, &new).unwrap();
-        assert!(!reservation.has_owner().unwrap(), "nothing is at the old place");
-        drop(reservation);
-        Reservation::renew(network, &new).unwrap();
-        assert!(Reservation::lock(network).unwrap().unwrap().has_owner().unwrap());
+    fn moved_cluster_keeps_its_network() {
+        for creator_is_running in [false, true] {
+            let (machine, network) = (Machine::new(), private_network());
+            let (old, new) = (machine.cluster("old", network), machine.0.path().join("new"));
+            let _reservation = creator_is_running.then_some(machine.registry().reserve(network, 3, &old).unwrap());
+            std::fs::rename(&old, &new).unwrap();
+            assert!(!machine.has_owner(network), "nothing is at the old path");
+            machine.registry().renew(network, &new).unwrap();
+            assert!(machine.has_owner(network));
+        }
+    }
+
+    #[test]
+    fn network_reserved_for_another_cluster_is_refused() {
+        let (machine, network) = (Machine::new(), private_network());
+        let (creating, stopped) = (machine.directory("creating"), machine.cluster("stopped", network));
+        let _reservation = machine.registry().reserve(network, 3, &creating).unwrap();
+        let error = machine.registry().renew(network, &stopped).unwrap_err().to_string();
+        assert!(error.contains(&format!("in use by the cluster in {}", creating.display())), "{error}");
+        machine.registry().reserve(network, 3, &stopped).unwrap_err();
+        machine.registry().renew(network, &creating).unwrap();
+    }
+
+    #[test]
+    fn launchers_wait_for_one_that_only_inspects_the_network() {
+        let (machine, network) = (Machine::new(), private_network());
+        let owner = machine.cluster("cluster", network);
+        let inspector = machine.registry();
+        let inspected = inspector.open(network).unwrap();
+        assert!(inspected.try_lock().unwrap());
+        thread::scope(|scope| {
+            let reserving = scope.spawn(|| machine.registry().reserve(network, 3, &owner));
+            let renewing = scope.spawn(|| machine.registry().renew(network, &owner));
+            wait_a_moment();
+            assert!(!reserving.is_finished() && !renewing.is_finished());
+            drop(inspected);
+            drop(inspector);
+            reserving.join().unwrap().unwrap();
+            renewing.join().unwrap().unwrap();
+        });
+        assert!(machine.has_owner(network));
+    }
+
+    #[test]
+    fn inherited_descriptor_does_not_keep_the_lock() {
+        let (machine, network) = (Machine::new(), private_network());
+        let file = machine.registry().open(network).unwrap();
+        assert!(file.try_lock().unwrap());
+        // A duplicate shares the lock, as the descriptor of a forked child does.
+        let _inherited = file.file.try_clone().unwrap();
+        drop(file);
+        machine.registry().reserve(network, 3, Path::new("new")).unwrap();
+    }
+
+    #[test]
+    fn probe_detects_a_listener_and_does_not_block_one() {
+        let first = probe(([127, 61, 0, 1], 0).into()).unwrap();
+        let address = first.local_addr().unwrap();
+        let _apiserver = TcpListener::bind(address).unwrap();
+        probe(address).unwrap_err();
     }
 }

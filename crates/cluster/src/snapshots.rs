@@ -16,7 +16,7 @@ use crate::member::{MemberName, Role};
 use crate::options::Options;
 use crate::process::Lifetime;
 use crate::programs::Programs;
-use crate::reservation::Reservation;
+use crate::reservation::Registry;
 
 /// Reads a snapshot completely. Any damage is an error that names the file and the position.
 pub fn snapshot_summary(file: &Path) -> anyhow::Result<SnapshotSummary> {
@@ -40,11 +40,11 @@ impl Cluster {
             bail!("there is already a cluster in {}; choose another folder with --dir", path.display());
         }
         let reservation = match summary.members.values().find_map(|url| Network::of_apiserver(url)) {
-            Some(network) => Reservation::of(network, options.nodes).context(
+            Some(network) => Registry::lock()?.reserve(network, options.nodes, &path).context(
                 "services and pods in the snapshot have addresses in the network of the cluster it was taken from; \
                  stop that cluster first",
             )?,
-            None => Reservation::of_unused(options.nodes)?,
+            None => Registry::lock()?.reserve_unused(options.nodes, &path)?,
         };
         let mut folder = create(path, options, &reservation, |folder| begin_with(folder, file))?;
         folder.set_founded()?;
