@@ -17,7 +17,6 @@ jobs:
       - uses: actions/checkout@v4
       - run: sudo apt-get install --yes musl-tools
       - run: rustup target add ${{ matrix.target }}
-      - run: pipx install maturin
       - run: ./dist ${{ matrix.target }}
       - run: packaging/try
       - uses: actions/upload-artifact@v4
