@@ -2,9 +2,10 @@
 
 use std::fmt::Write as _;
 
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
 use serde::{Deserialize, Serialize};
 
-use crate::report::junit::escaped;
+use crate::report::junit;
 
 /// So many plans of a list are named.
 const NAMED: usize = 5;
@@ -133,34 +134,30 @@ impl Report {
     /// Formats it as JUnit XML: a case for each finding and each plan.
     #[must_use]
     pub fn junit(&self) -> String {
-        let case = |name: &str, seconds: f64, inside: String| {
-            format!(
-                "  <testcase classname=\"explore\" name=\"{}\" time=\"{seconds:.3}\">{inside}</testcase>\n",
-                escaped(name)
-            )
+        let case = |name: &str, seconds: f64, status| {
+            let mut case = TestCase::new(name, status);
+            case.set_classname("explore").set_time(junit::duration(seconds));
+            case
         };
-        let mut cases = String::new();
+        let mut suite = TestSuite::new(&self.program);
+        suite.set_time(junit::duration(self.seconds));
         for finding in &self.findings {
-            let failure =
-                format!("<failure message=\"{}\">{}</failure>", escaped(&finding.text), escaped(&finding.told()));
-            cases += &case(&format!("{} {}", finding.rule, finding.about), 0.0, failure);
+            let status = junit::non_success(NonSuccessKind::Failure, &finding.text, &finding.told());
+            suite.add_test_case(case(&format!("{} {}", finding.rule, finding.about), 0.0, status));
         }
         for Tried { plan, outcome, text, seconds } in &self.tried {
-            let inside = match outcome {
-                Outcome::Pass => String::new(),
-                Outcome::Fail => format!("<failure message=\"{}\"/>", escaped(text)),
-                Outcome::Missed => format!("<skipped message=\"{}\"/>", escaped(text)),
+            let status = match outcome {
+                Outcome::Pass => TestCaseStatus::success(),
+                Outcome::Fail => junit::non_success(NonSuccessKind::Failure, text, text),
+                Outcome::Missed => {
+                    let mut skipped = TestCaseStatus::skipped();
+                    skipped.set_message(text);
+                    skipped
+                }
             };
-            cases += &case(plan, *seconds, inside);
+            suite.add_test_case(case(plan, *seconds, status));
         }
-        let [all, failures] =
-            [self.tried.len(), self.with(Outcome::Fail).len()].map(|plans| plans + self.findings.len());
-        format!(
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuite name=\"{}\" tests=\"{all}\" failures=\"{failures}\" skipped=\"{}\" time=\"{:.3}\">\n{cases}</testsuite>\n",
-            escaped(&self.program),
-            self.with(Outcome::Missed).len(),
-            self.seconds
-        )
+        junit::to_xml(suite)
     }
 }
 
@@ -210,6 +207,8 @@ mod tests {
                         FAIL: 1 finding; 1 of 4 plans pass, 2 fail, 1 missed their moments (0 s)\n";
         assert_eq!(report.text(), expected);
         let xml = report.junit();
-        assert!(xml.contains("tests=\"5\" failures=\"3\" skipped=\"1\"") && xml.contains("a &lt;b&gt;"), "{xml}");
+        assert!(xml.contains(r#"tests="5" skipped="1" errors="0" failures="3""#), "{xml}");
+        assert!(xml.contains(r#"<failure message="a &lt;b&gt;">same-end: a &lt;b&gt;"#), "{xml}");
+        assert!(xml.contains(r#"<failure message="why">why</failure>"#), "{xml}");
     }
 }
