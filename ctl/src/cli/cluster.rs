@@ -113,8 +113,9 @@ pub struct ShapeArgs {
     /// Pull no image that is in no catalogue. Without this, such an image is a small web server
     #[arg(long)]
     pub strict_images: bool,
-    /// How to run the programs of images such as process:./web [default: auto]
-    #[arg(long, value_name = "HOW", value_enum)]
+    /// How to run the programs of images such as process:./web: auto (in namespaces, or else under Landlock), isolated
+    /// (only in namespaces), plain (unconfined, with all of your rights) or off [default: auto]
+    #[arg(long, value_name = "HOW", value_enum, hide_possible_values = true)]
     pub process_images: Option<ProcessImages>,
 }
 

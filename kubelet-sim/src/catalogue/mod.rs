@@ -1,6 +1,7 @@
 //! The catalogue of images. Simulated ones have pull and start times, answers and failures; others are a `process`.
 
 mod process;
+mod project;
 
 use std::path::Path;
 use std::time::Duration;
@@ -11,6 +12,7 @@ use squall_api::{duration, manifest};
 use squall_client::files;
 
 pub use process::{Installed, PROCESS, Process, SEARCH_PATH, path_and_tag};
+pub use project::{Project, SYSTEM_DIRECTORIES};
 
 /// The built-in images.
 const BUILT_IN: &str = include_str!("../../../examples/images.yaml");

@@ -34,6 +34,9 @@ pub struct Process {
     /// A folder with all files of the image. The command and the working folder are then paths in there.
     #[serde(default)]
     root: Option<PathBuf>,
+    /// Whether the path comes from an image name, which a manifest controls, and not from the user's catalogue.
+    #[serde(skip)]
+    pub is_from_image_name: bool,
 }
 
 /// A program that was found. All paths are absolute.
@@ -61,10 +64,10 @@ pub fn path_and_tag(image: &str) -> Option<(&str, &str)> {
 }
 
 impl Process {
-    /// The program at a path, and nothing else.
+    /// The program at the path in an image name, and nothing else.
     #[must_use]
     pub fn at(path: &str) -> Self {
-        Self { command: vec![path.to_owned()], ..Self::default() }
+        Self { command: vec![path.to_owned()], is_from_image_name: true, ..Self::default() }
     }
 
     /// Finds its files. Relative paths begin in `folder`.
@@ -76,7 +79,7 @@ impl Process {
             let whole = folder.join(path);
             whole.canonicalize().map_err(|error| format!("its `{field}`, {}: {error}", whole.display()))
         };
-        let Self { mut command, args, env, workdir, files, root } = self.clone();
+        let Self { mut command, args, env, workdir, files, root, .. } = self.clone();
         let first = command.first_mut().filter(|first| !first.is_empty()).ok_or("it names no program")?;
         let mut files = files.iter().map(|path| found("files", path)).collect::<Result<Vec<_>, _>>()?;
         if let Some(root) = root.as_ref().map(|path| found("root", path)).transpose()? {
@@ -96,8 +99,7 @@ impl Process {
 fn program(word: &str, workdir: Option<&Path>, folder: &Path) -> Result<PathBuf, String> {
     let mut folders: Vec<PathBuf> = workdir.into_iter().chain([folder]).map(Path::to_owned).collect();
     if !word.contains('/') {
-        let path = format!("{SEARCH_PATH}:{}", std::env::var("PATH").unwrap_or_default());
-        folders.extend(std::env::split_paths(&path).filter(|folder| folder.is_absolute()));
+        folders.extend(search_directories());
     }
     let Some(path) = folders.iter().map(|folder| folder.join(word)).find(|path| path.is_file()) else {
         let hint = if Path::new(word).is_absolute() { String::new() } else { format!(" in {}", folder.display()) };
@@ -114,6 +116,12 @@ fn program(word: &str, workdir: Option<&Path>, folder: &Path) -> Result<PathBuf,
         Ok(file) if file.permissions().mode() & 0o111 != 0 => Ok(whole),
         _ => Err(format!("{} is not executable; use chmod +x", whole.display())),
     }
+}
+
+/// Returns the directories in which a program name without a slash is looked up.
+pub(super) fn search_directories() -> Vec<PathBuf> {
+    let path = format!("{SEARCH_PATH}:{}", std::env::var("PATH").unwrap_or_default());
+    std::env::split_paths(&path).filter(|directory| directory.is_absolute()).collect()
 }
 
 /// People write `8080` and `true` where a text is meant.

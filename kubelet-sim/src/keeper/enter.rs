@@ -15,7 +15,7 @@ use rustix::process::{Resource, Rlimit, Signal, setrlimit};
 use rustix::thread::{ThreadNameSpaceType as Space, move_into_link_name_space, move_into_thread_name_spaces};
 
 use super::wire::{self, Launch, Place};
-use super::{room, root};
+use super::{landlock, room, root};
 
 /// The longest file that a program in a room may write.
 const LONGEST_FILE: u64 = 1 << 30;
@@ -42,6 +42,9 @@ fn follow(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
     }
     match &launch.place {
         Place::Plain => {}
+        Place::Landlock(access) => {
+            landlock::restrict(access, launch.is_terminal.then(|| streams[0].as_fd())).context("applying Landlock")?;
+        }
         Place::New(plan) => {
             files
                 .iter()
@@ -88,6 +91,10 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
         (io::ErrorKind::NotFound, true) if let Ok(file) = File::open(program) => {
             anyhow!("exec: {program:?}: {}", lacks(file))
         }
+        (io::ErrorKind::PermissionDenied, _) if matches!(launch.place, Place::Landlock(_)) => anyhow!(
+            "exec: {program:?}: {error}; if it or its interpreter is outside the project and system directories, \
+             name that directory in `files` of its image"
+        ),
         _ => anyhow!("exec: {program:?}: {error}"),
     })
 }

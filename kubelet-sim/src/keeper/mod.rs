@@ -3,9 +3,11 @@
 //! holds the files of a room holds the room.
 //!
 //! `wire` has what a runtime says to it. `room` makes the namespaces of a pod, and `netlink` speaks to the kernel about
-//! their network. Each program begins as `enter`, which builds the `root` of its container.
+//! their network. Each program begins as `enter`, which builds the `root` of its container, or restricts itself with
+//! `landlock` where there are no namespaces.
 
 mod enter;
+pub mod landlock;
 pub mod netlink;
 pub mod room;
 mod root;
@@ -24,6 +26,7 @@ use rustix::process::{Pid, PidfdFlags, Signal, WaitId, WaitIdOptions};
 use rustix::thread::{ThreadNameSpaceType, UnshareFlags, move_into_thread_name_spaces};
 
 pub use enter::enter;
+pub use root::open_volume;
 use wire::{Numbering, Request};
 
 /// The first Linux that counts processes by user namespace.

@@ -19,6 +19,7 @@ use rustix::thread::UnshareFlags;
 
 use super::room;
 use super::wire::{Root, Volume};
+use crate::catalogue::SYSTEM_DIRECTORIES;
 
 /// The most processes and threads of a container.
 pub const PROCESSES: u64 = 1_024;
@@ -27,12 +28,10 @@ const OWN_NUMBERS: (u32, u32) = (6, 14);
 /// The bytes that a container may write outside its volumes, and the files of that or of a volume in memory.
 const OWN_BYTES: u64 = 256 << 20;
 const FILES: u64 = 100_000;
-/// The folders with the programs and libraries of a machine.
-const SYSTEM: [&str; 6] = ["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"];
-/// The files that these need besides, and the devices of a container.
-const NEEDED: [&str; 6] =
+/// The files that system programs need besides, and the devices of a container.
+pub const NEEDED: [&str; 6] =
     ["/etc/ld.so.cache", "/etc/alternatives", "/etc/ssl/certs", "/etc/services", "/etc/protocols", "/nix/store"];
-const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
+pub const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
 /// Each container has these folders and links.
 const FOLDERS: [&str; 7] = ["/dev", "/etc", "/root", "/run", "/sys", "/tmp", "/var/tmp"];
 const LINKS: [(&str, &str); 5] = [
@@ -73,9 +72,8 @@ pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
         tree.attach().and_then(|()| protect(&tree.at))?;
     }
     protect_below(&layers.iter().chain(&given).map(|tree| tree.at.as_path()).collect::<Vec<_>>())?;
-    if root.hidden.is_dir() && root.hidden.is_absolute() {
-        mount::mount("tmpfs", &root.hidden, "tmpfs", MountFlags::RDONLY, None)
-            .context("hiding the cluster's folder")?;
+    for hidden in root.hidden.iter().filter(|hidden| hidden.is_dir() && hidden.is_absolute()) {
+        mount::mount("tmpfs", hidden, "tmpfs", MountFlags::RDONLY, None).context("hiding the cluster's folder")?;
     }
     volumes.iter().try_for_each(Tree::attach)?;
     fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
@@ -83,6 +81,30 @@ pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
     let own = layers.iter().map(|layer| layer.at.as_path()).chain([Path::new("/")]).filter(|_| root.is_read_only);
     // Devices can be written to all the same, and their owners and modes not be changed.
     DEVICES.iter().map(Path::new).chain(read_only).chain(own).try_for_each(protect)
+}
+
+/// Opens the part of a volume that a container mounts, and creates that part if it is missing.
+///
+/// Containers may have left symbolic links in the volume. No link leads out of the volume.
+pub fn open_volume(volume: &Volume) -> io::Result<OwnedFd> {
+    let top = File::open(&volume.folder)?;
+    let find = |path: &Path| {
+        rustix::fs::openat2(&top, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::IN_ROOT)
+    };
+    let mut path = PathBuf::from(".");
+    let mut names = Path::new(&volume.inside).iter().peekable();
+    while let Some(name) = names.next() {
+        let made = if volume.is_file && names.peek().is_none() {
+            rustix::fs::mknodat(find(&path)?, name, FileType::RegularFile, Mode::from_raw_mode(0o644), 0)
+        } else {
+            rustix::fs::mkdirat(find(&path)?, name, Mode::from_raw_mode(0o777))
+        };
+        match made {
+            Ok(()) | Err(Errno::EXIST) => path.push(name),
+            Err(error) => return Err(error.into()),
+        }
+    }
+    Ok(find(&path)?)
 }
 
 /// Mounts memory over the folder of a volume that is kept there, for all containers of the pod. Its files stay.
@@ -125,7 +147,7 @@ fn image(base: Option<&Path>) -> anyhow::Result<(Vec<Tree>, Links)> {
         return Ok((vec![Tree::of(base, "/".into())?], Links::new()));
     }
     let (mut layers, mut links) = (Vec::new(), Vec::new());
-    for path in SYSTEM.iter().map(PathBuf::from).filter(|path| path.exists()) {
+    for path in SYSTEM_DIRECTORIES.iter().map(PathBuf::from).filter(|path| path.exists()) {
         match fs::read_link(&path) {
             Ok(target) => links.push((path, target)),
             Err(_) => layers.push(Tree::of(&path, path.clone())?),
@@ -249,28 +271,8 @@ impl Tree {
         Ok(Self { mount, at })
     }
 
-    /// Containers write to volumes, and may have left links there. None of them leads out.
     fn of_volume(volume: &Volume) -> anyhow::Result<Self> {
-        let open = || -> io::Result<OwnedFd> {
-            let top = File::open(&volume.folder)?;
-            let find = |path: &Path| {
-                rustix::fs::openat2(&top, path, OFlags::PATH | OFlags::CLOEXEC, Mode::empty(), ResolveFlags::IN_ROOT)
-            };
-            let mut path = PathBuf::from(".");
-            let mut names = Path::new(&volume.inside).iter().peekable();
-            while let Some(name) = names.next() {
-                let made = if volume.is_file && names.peek().is_none() {
-                    rustix::fs::mknodat(find(&path)?, name, FileType::RegularFile, Mode::from_raw_mode(0o644), 0)
-                } else {
-                    rustix::fs::mkdirat(find(&path)?, name, Mode::from_raw_mode(0o777))
-                };
-                match made {
-                    Ok(()) | Err(Errno::EXIST) => path.push(name),
-                    Err(error) => return Err(error.into()),
-                }
-            }
-            Ok(Self::copy(find(&path)?, Path::new(""))?)
-        };
+        let open = || -> io::Result<OwnedFd> { Ok(Self::copy(open_volume(volume)?, Path::new(""))?) };
         Ok(Self {
             mount: open().with_context(|| format!("opening the volume at {}", volume.at))?,
             at: (&volume.at).into(),

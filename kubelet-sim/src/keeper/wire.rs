@@ -71,12 +71,27 @@ pub struct Launch {
 /// Where a program runs.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Place {
-    /// On the machine.
+    /// On the machine, with all of the user's rights.
     Plain,
+    /// On the machine, under Landlock.
+    Landlock(FileAccess),
     /// In a new container. The namespaces of its room come with the orders.
     New(Root),
     /// In the container of the process whose handle comes with the orders.
     Beside,
+}
+
+/// The files that a program under Landlock may use, besides those of the system.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub struct FileAccess {
+    /// Files and directories that it may read and execute.
+    pub readable: Vec<PathBuf>,
+    /// Canonical paths of directories whose files it must not read, even inside a readable directory.
+    pub hidden: Vec<PathBuf>,
+    /// Its own directories.
+    pub writable: Vec<PathBuf>,
+    /// Its volumes.
+    pub volumes: Vec<Volume>,
 }
 
 /// The files of a container, and its user.
@@ -86,8 +101,8 @@ pub struct Root {
     pub base: Option<PathBuf>,
     /// Files and folders of the machine that it may read, at their own paths.
     pub given: Vec<PathBuf>,
-    /// A folder that it must not see, even if that is in a given one.
-    pub hidden: PathBuf,
+    /// Directories that it must not see, even inside a given one.
+    pub hidden: Vec<PathBuf>,
     /// Its volumes.
     pub volumes: Vec<Volume>,
     /// Files to write, with their texts.

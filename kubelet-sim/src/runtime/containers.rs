@@ -130,11 +130,14 @@ impl Containers {
             ))
         };
         let image = plan.catalogue.find(name).ok_or_else(|| missing("the image catalogue does not have it"))?;
-        if image.process.is_some() && plan.keepers.is_none() {
-            return Err(missing("the cluster has --process-images off"));
+        let Some(process) = &image.process else { return Ok((image, None)) };
+        let keepers = plan.keepers.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
+        let no_program = |reason: String| Status::not_found(format!("no program for image {name:?}: {reason}"));
+        let program = process.find(&plan.project.directory).map_err(no_program)?;
+        if process.is_from_image_name && keepers.confines_programs() {
+            program.files.iter().try_for_each(|file| plan.project.check_program(file)).map_err(no_program)?;
         }
-        let program = image.process.as_ref().map(|process| process.find(&plan.program_folder)).transpose();
-        Ok((image, program.map_err(|reason| Status::not_found(format!("no program for image {name:?}: {reason}")))?))
+        Ok((image, Some(program)))
     }
 
     /// Returns the id of an image, and whether it is present. A program is present as long as its file is.
@@ -226,7 +229,8 @@ impl Containers {
             Some(program) => {
                 self.forget_before(&info);
                 let siblings = self.real_ones(&request.pod_uid);
-                let wanted = Wanted { request, id: info.id.clone(), program, network, places, siblings };
+                let project = plan.project.clone();
+                let wanted = Wanted { request, id: info.id.clone(), program, project, network, places, siblings };
                 Box::pin(self.begin_real(wanted, info.clone(), second, receiver)).await
             }
             None => {
@@ -304,7 +308,13 @@ impl Containers {
                     async move { started.run(orders, &log, &meter, &|line| losses.quote(&info, line)).await }.boxed(),
                 )
             }
-            Err(error) => (Body::Gone(error.to_string()), std::future::ready(NOT_STARTED).boxed()),
+            Err(error) => {
+                // The cause is the machine and not the container, so an event reports it too.
+                if error.kind() == std::io::ErrorKind::Unsupported {
+                    warnings.push(format!("The program was not started: {error}"));
+                }
+                (Body::Gone(error.to_string()), std::future::ready(NOT_STARTED).boxed())
+            }
         };
         Begun { body, log, meter, warnings, run }
     }

@@ -39,7 +39,7 @@ use tokio::net::UnixListener;
 use tokio::sync::Semaphore;
 use tokio_stream::wrappers::UnixListenerStream;
 
-use crate::catalogue::{Catalogue, Others};
+use crate::catalogue::{Catalogue, Others, Project};
 use crate::volumes::places::Places;
 use dialer::Losses;
 use dialer::{Dialer, Lines};
@@ -66,8 +66,8 @@ pub struct Plan {
     places: Places,
     /// Starts real programs; `None` if there are to be none.
     keepers: Option<Arc<Keepers>>,
-    /// The folder that their relative paths begin in.
-    program_folder: Arc<Path>,
+    /// The directory that their relative paths begin in.
+    project: Arc<Project>,
 }
 
 impl Plan {
@@ -80,8 +80,8 @@ impl Plan {
         let dialer = Dialer { gateway, lines: Arc::new(|_| None), losses: Losses::open(flags.losses.as_deref())? };
         let (services, places) = (Services::default(), Places::of_cluster());
         let keepers = Keepers::of(flags.process_images).map(Arc::new);
-        let program_folder = flags.program_folder.as_deref().unwrap_or(Path::new(".")).into();
-        Ok(Self { catalogue, dialer, retries, services, listeners, places, keepers, program_folder })
+        let project = Arc::new(Project::at(flags.program_folder.as_deref().unwrap_or(Path::new("."))));
+        Ok(Self { catalogue, dialer, retries, services, listeners, places, keepers, project })
     }
 
     /// Ends all real programs, and waits until they are gone.

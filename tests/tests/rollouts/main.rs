@@ -13,6 +13,7 @@ mod quota;
 mod returning_node;
 mod rolling_update;
 mod rollout;
+mod sandbox;
 mod stacks;
 mod stateful_set;
 mod web_stack;

@@ -226,7 +226,8 @@ async fn a_program_in_a_room_has_its_files_and_nothing_of_the_machine() {
         ("ulimit -u", "1024\n"),
         ("grep -c ' /dev/null ro,' /proc/self/mountinfo", "1\n"),
     ] {
-        assert_eq!(place.sh("closed", script).await.stdout, expected, "{script}");
+        let output = place.sh("closed", script).await;
+        assert_eq!(output.stdout, expected, "{script}: {output:?}");
     }
     let debugger = json!({"spec": {"ephemeralContainers": [
         {"name": "look", "image": "process:cat", "args": ["/proc/1/cmdline"], "targetContainerName": "main"}]}});

@@ -17,9 +17,10 @@ use squall_process::flags::ProcessImages;
 use squall_proto::squall::cri::v1 as cri;
 use tokio::io::AsyncReadExt;
 
+use super::confinement::Confinement;
 use super::console::Streams;
 use crate::keeper::in_role;
-use crate::keeper::wire::{self, Launch, Numbering, Place, Request, RoomPlan, Root};
+use crate::keeper::wire::{self, FileAccess, Launch, Numbering, Place, Request, RoomPlan, Root};
 use crate::runtime::app::KILLED;
 use crate::runtime::gate::Gate;
 use crate::runtime::network::Network;
@@ -35,8 +36,8 @@ pub struct Keepers {
 
 /// A keeper that has started.
 pub struct Keeper {
-    /// Why it makes no rooms, if so.
-    pub without_rooms: Option<String>,
+    /// How it confines its programs.
+    pub confinement: Confinement,
     line: Mutex<UnixStream>,
     process: Mutex<std::process::Child>,
 }
@@ -63,29 +64,42 @@ impl Keepers {
         (how != ProcessImages::Off).then(|| Self { how, current: Mutex::default() })
     }
 
+    /// Returns whether programs run in a sandbox, and not with all of the user's rights.
+    pub fn confines_programs(&self) -> bool {
+        self.how != ProcessImages::Plain
+    }
+
     /// Returns a keeper that lives.
     pub fn get(&self) -> io::Result<Arc<Keeper>> {
         let mut current = self.current.lock();
         if let Some(keeper) = current.as_ref().filter(|keeper| matches!(keeper.process.lock().try_wait(), Ok(None))) {
             return Ok(keeper.clone());
         }
-        let keeper = if self.how == ProcessImages::Plain {
-            Keeper::start(Some("the cluster has --process-images plain".to_owned()))
-        } else {
-            Keeper::start(None).and_then(Keeper::tried).or_else(|error| {
-                if is_passing(&error) {
-                    return Err(error);
-                }
-                let reason = format!("Linux allows no namespaces here ({error})");
-                tracing::warn!("{reason}");
-                if self.how == ProcessImages::Auto {
-                    Keeper::start(Some(reason))
-                } else {
-                    Err(io::Error::other(reason))
-                }
-            })
-        };
+        let keeper =
+            if self.confines_programs() { self.start_confined() } else { Keeper::start(Confinement::Unconfined) };
         Ok(current.insert(Arc::new(keeper?)).clone())
+    }
+
+    /// Starts a keeper with the strongest confinement that works on this machine.
+    fn start_confined(&self) -> io::Result<Keeper> {
+        let reason = match Keeper::start(Confinement::Namespaces).and_then(Keeper::tried) {
+            Err(error) if !is_passing(&error) => format!("Linux allows no namespaces here ({error})"),
+            result => return result,
+        };
+        tracing::warn!("{reason}");
+        if self.how == ProcessImages::Isolated {
+            return Err(io::Error::new(io::ErrorKind::Unsupported, reason));
+        }
+        match Keeper::start(Confinement::Landlock { reason: reason.clone() }).and_then(Keeper::check_landlock) {
+            Err(error) if !is_passing(&error) => Err(io::Error::new(
+                io::ErrorKind::Unsupported,
+                format!(
+                    "it cannot be confined, so it needs an explicit --process-images plain, which gives it all of \
+                 your rights: {reason}, and Landlock is not available ({error})"
+                ),
+            )),
+            result => result,
+        }
     }
 
     /// Ends all programs, and waits until they are gone.
@@ -95,12 +109,12 @@ impl Keepers {
 }
 
 impl Keeper {
-    fn start(without_rooms: Option<String>) -> io::Result<Self> {
+    fn start(confinement: Confinement) -> io::Result<Self> {
         let (line, theirs) = talk()?;
         // In a group of its own, it outlives a signal to the runtime's, and cleans up.
         let process = in_role("keeper").stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).process_group(0).spawn()?;
-        let keeper = Self { without_rooms, line: Mutex::new(line), process: Mutex::new(process) };
-        wire::send(&keeper.line.lock(), &keeper.without_rooms.is_none(), &[])?;
+        let keeper = Self { confinement, line: Mutex::new(line), process: Mutex::new(process) };
+        wire::send(&keeper.line.lock(), &(keeper.confinement == Confinement::Namespaces), &[])?;
         wire::answered::<(), 0>(&keeper.line.lock())?;
         Ok(keeper)
     }
@@ -110,12 +124,22 @@ impl Keeper {
         let plan =
             RoomPlan { address: Ipv4Addr::new(127, 64, 0, 2), host_name: "trial".to_owned(), sysctls: Vec::new() };
         let ((), files): (_, [OwnedFd; 8]) = wire::answered(&self.ask(&Request::Room(plan), &[])?)?;
-        let place = Place::New(Root::default());
-        let launch =
-            Launch { words: Vec::new(), environment: Vec::new(), folder: "/".into(), is_terminal: false, place };
-        self.launch_in(&launch, Streams::open(false, false)?.1, &files[..4], None)?;
+        self.launch_empty(Place::New(Root::default()), &files[..4])?;
         tokio::task::spawn_blocking(move || drop(files));
         Ok(self)
+    }
+
+    /// Checks that a process can restrict itself with Landlock.
+    fn check_landlock(self) -> io::Result<Self> {
+        self.launch_empty(Place::Landlock(FileAccess::default()), &[])?;
+        Ok(self)
+    }
+
+    /// Starts a process that enters its sandbox and exits.
+    fn launch_empty(&self, place: Place, namespaces: &[OwnedFd]) -> io::Result<()> {
+        let launch =
+            Launch { words: Vec::new(), environment: Vec::new(), folder: "/".into(), is_terminal: false, place };
+        self.launch_in(&launch, Streams::open(false, false)?.1, namespaces, None).map(drop)
     }
 
     fn end(&self) {
@@ -171,7 +195,7 @@ impl Keeper {
         beside: Option<&OwnedFd>,
     ) -> io::Result<Child> {
         let numbering = match (&launch.place, beside) {
-            (Place::Plain, _) => Numbering::Host,
+            (Place::Plain | Place::Landlock(_), _) => Numbering::Host,
             (Place::New(_) | Place::Beside, Some(_)) => Numbering::Shared,
             (Place::New(_) | Place::Beside, None) => Numbering::Own,
         };

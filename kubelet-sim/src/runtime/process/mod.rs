@@ -1,8 +1,9 @@
 //! Containers whose image is a real program.
 //!
-//! `orders` decides what is started, and with which files. `keepers` has that done, in a room if Linux allows one. `console`
-//! carries the streams, and `watch` looks at what a container uses.
+//! `orders` decides what is started, and with which files. `keepers` has that done, with the strongest `confinement`
+//! that Linux allows. `console` carries the streams, and `watch` looks at what a container uses.
 
+mod confinement;
 mod console;
 mod keepers;
 mod orders;
@@ -24,9 +25,10 @@ use super::app::{Exit, Order};
 use super::log::Log;
 use super::network::Network;
 use super::usage::Meter;
-use crate::catalogue::Installed;
+use crate::catalogue::{Installed, Project};
 use crate::keeper::wire::{Launch, Place};
 use crate::volumes::places::Places;
+use confinement::Confinement;
 use console::{Console, Streams};
 pub use keepers::Keepers;
 use keepers::{Child, Keeper, Room};
@@ -46,6 +48,8 @@ pub struct Wanted {
     pub id: String,
     /// Its program.
     pub program: Installed,
+    /// The project of its cluster.
+    pub project: Arc<Project>,
     /// The network of its pod.
     pub network: Network,
     /// The folders of the cluster.
@@ -83,19 +87,17 @@ pub fn start(keepers: &Keepers, wanted: &Wanted) -> io::Result<Started> {
     let settings = wanted.request.process.clone().unwrap_or_default();
     let mut of_keeper = wanted.siblings.iter().filter(|(_, other)| Arc::ptr_eq(&other.keeper, &keeper));
     let room = match of_keeper.clone().find_map(|(_, other)| other.room.clone()) {
-        _ if keeper.without_rooms.is_some() => None,
+        _ if keeper.confinement != Confinement::Namespaces => None,
         Some(room) => Some(room),
         None => Some(Arc::new(keeper.room(&settings, wanted.network.clone())?)),
     };
-    let orders = Orders::of(wanted, &settings, room.is_some())?;
+    let orders = Orders::of(wanted, &settings, &keeper.confinement)?;
     let target = of_keeper.rfind(|(name, _)| *name == settings.target).filter(|_| room.is_some());
     let (mut streams, theirs) = Streams::open(wanted.request.stdin, settings.tty)?;
     let child = keeper.launch(&orders.launch, theirs, room.as_deref(), target.map(|(_, other)| &*other.handle))?;
-    let warning = keeper.without_rooms.iter().map(|reason| {
-        format!("The program is a plain process with your rights, and has to listen at $POD_IP and $PORT: {reason}")
-    });
-    let warnings = warning.collect();
-    let place = if room.is_some() { Place::Beside } else { Place::Plain };
+    let warnings = vec![keeper.confinement.describe()];
+    // Without namespaces to join, exec commands, probes and hooks apply the same restrictions again.
+    let place = if room.is_some() { Place::Beside } else { orders.launch.place };
     let (further, console) =
         (Launch { words: Vec::new(), place, ..orders.launch }, Console::of(&mut streams, &settings));
     let bounds = Bounds { memory: settings.memory_bytes, folders: orders.written, is_in_room: room.is_some() };

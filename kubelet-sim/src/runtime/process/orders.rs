@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::net::SocketAddr;
+use std::os::fd::AsRawFd;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::{Path, PathBuf};
 
@@ -11,8 +12,10 @@ use squall_process::carried::{carrier, is_forbidden};
 use squall_proto::squall::cri::v1 as cri;
 
 use super::Wanted;
+use super::confinement::Confinement;
 use crate::catalogue::{Image, Installed, SEARCH_PATH};
-use crate::keeper::wire::{Launch, Place, Root, Volume};
+use crate::keeper::open_volume;
+use crate::keeper::wire::{FileAccess, Launch, Place, Root, Volume};
 use crate::runtime::farewell::LONGEST;
 use crate::volumes::bundle::{ACCOUNT, Bundle, Filled, place};
 use crate::volumes::places::of_account;
@@ -35,11 +38,12 @@ pub struct Orders {
 }
 
 impl Orders {
-    /// Prepares the files of a container, which is in a room or a plain process.
-    pub fn of(wanted: &Wanted, settings: &cri::Process, is_in_room: bool) -> io::Result<Self> {
-        let Wanted { request, program, places, .. } = wanted;
+    /// Prepares the files of a container.
+    pub fn of(wanted: &Wanted, settings: &cri::Process, confinement: &Confinement) -> io::Result<Self> {
+        let Wanted { request, program, project, places, .. } = wanted;
+        let is_in_room = *confinement == Confinement::Namespaces;
         if program.root.is_some() && !is_in_room {
-            return Err(io::Error::other("an image with a `root` cannot run as a plain process: it needs namespaces"));
+            return Err(io::Error::other("an image with a `root` needs namespaces"));
         }
         let bundle = match Bundle::read(&places.bundle(&request.pod_uid, &request.name)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Bundle::default(),
@@ -49,12 +53,15 @@ impl Orders {
         fs::create_dir_all(&own).and_then(|()| fs::write(own.join(MESSAGE), ""))?;
         let volumes = volumes(wanted, &bundle, &own)?;
         let is_written = |volume: &&Volume| !volume.is_read_only && (volume.memory.is_none() || !is_in_room);
-        let written = volumes.iter().filter(is_written).map(|volume| volume.folder.join(&volume.inside));
-        let mut written: Vec<PathBuf> = written.collect();
+        let mounted_path = |volume: &Volume| match confinement {
+            Confinement::Namespaces | Confinement::Landlock { .. } => resolve_links(volume).map(|real| real.folder),
+            Confinement::Unconfined => Ok(volume.folder.join(&volume.inside)),
+        };
+        let mut written = volumes.iter().filter(is_written).map(mounted_path).collect::<io::Result<Vec<_>>>()?;
         written.sort();
         written.dedup_by(|inner, outer| inner.starts_with(outer));
         let asked = Some(PathBuf::from(&bundle.working_folder)).filter(|folder| folder.is_absolute());
-        let mut told = told(wanted, settings, is_in_room);
+        let mut told = told(wanted, settings, confinement);
         let (place, folder) = if is_in_room {
             let texts = [
                 ("/etc/hosts", wanted.network.pod().hosts_file(&settings.host_name)),
@@ -64,7 +71,7 @@ impl Orders {
             let root = Root {
                 base: program.root.clone(),
                 given: program.files.clone(),
-                hidden: std::env::current_dir()?,
+                hidden: project.hidden.clone(),
                 volumes,
                 texts: texts.map(|(path, text)| (path.to_owned(), text)).into(),
                 is_read_only: bundle.is_read_only,
@@ -72,10 +79,23 @@ impl Orders {
             };
             (Place::New(root), asked.or_else(|| program.workdir.clone()).unwrap_or_else(|| "/".into()))
         } else {
-            let root = own.join("root");
-            link(&root, volumes)?;
-            told.extend(["HOME", "POD_ROOT"].map(|name| (name.to_owned(), root.display().to_string())));
-            (Place::Plain, program.workdir.clone().unwrap_or(root))
+            let (root, temporary) = (own.join("root"), own.join("tmp"));
+            fs::create_dir_all(&temporary)?;
+            let directories = [("HOME", &root), ("POD_ROOT", &root), ("TMPDIR", &temporary)];
+            told.extend(directories.map(|(name, path)| (name.to_owned(), path.display().to_string())));
+            // Not all of `own`: the program could replace its termination message by a link, which the runtime would read.
+            let writable = vec![root.clone(), temporary];
+            written.extend(writable.clone());
+            let place = if *confinement == Confinement::Unconfined {
+                link(&root, volumes)?;
+                Place::Plain
+            } else {
+                link(&root, volumes.iter().map(resolve_links).collect::<io::Result<_>>()?)?;
+                let readable = program.files.iter().cloned().chain(project.readable_directory().map(Path::to_owned));
+                let hidden = project.hidden.clone();
+                Place::Landlock(FileAccess { readable: readable.collect(), hidden, writable, volumes })
+            };
+            (place, program.workdir.clone().unwrap_or(root))
         };
         told.extend(program.env.clone());
         told.extend(request.environment.iter().map(|variable| (variable.name.clone(), variable.value.clone())));
@@ -96,11 +116,12 @@ fn words(program: &Installed, request: &cri::StartContainerRequest) -> Vec<Strin
 }
 
 /// Returns the variables that each program has, unless its image or its pod says otherwise.
-fn told(wanted: &Wanted, settings: &cri::Process, is_in_room: bool) -> BTreeMap<String, String> {
+fn told(wanted: &Wanted, settings: &cri::Process, confinement: &Confinement) -> BTreeMap<String, String> {
+    let is_in_room = *confinement == Confinement::Namespaces;
     let declared = wanted.request.ports.first().and_then(|port| u16::try_from(*port).ok());
     let address = SocketAddr::new(wanted.network.pod().address, declared.unwrap_or(Image::USUAL_PORT));
     let port = carrier(address).filter(|_| !is_in_room && is_forbidden(address)).unwrap_or(address).port();
-    let path = std::env::var("PATH").ok().filter(|_| !is_in_room);
+    let path = std::env::var("PATH").ok().filter(|_| *confinement == Confinement::Unconfined);
     let all = [
         ("PATH", path.unwrap_or_else(|| SEARCH_PATH.to_owned())),
         ("HOME", if settings.user == 0 { "/root" } else { "/" }.to_owned()),
@@ -139,6 +160,14 @@ fn volumes(wanted: &Wanted, bundle: &Bundle, own: &Path) -> io::Result<Vec<Volum
     Ok(all)
 }
 
+/// Returns a volume with the real path of its mounted part, so that a `subPath` that is a link stays inside the volume.
+fn resolve_links(volume: &Volume) -> io::Result<Volume> {
+    let part = open_volume(volume)
+        .map_err(|error| io::Error::other(format!("opening the volume at {}: {error}", volume.at)))?;
+    let path = fs::read_link(format!("/proc/self/fd/{}", part.as_raw_fd()))?;
+    Ok(Volume { folder: path, inside: String::new(), ..volume.clone() })
+}
+
 /// Makes a folder with links where a container would have its volumes.
 fn link(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     fs::create_dir_all(root.join("run")).and_then(|()| fs::create_dir_all(root.join("var")))?;
@@ -146,7 +175,9 @@ fn link(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     // The deepest first: a volume within another one leaves no room for the link to that.
     volumes.sort_by_key(|volume| std::cmp::Reverse(volume.at.len()));
     for volume in volumes {
-        let (at, from) = (root.join(volume.at.trim_start_matches('/')), volume.folder.join(&volume.inside));
+        let at = root.join(volume.at.trim_start_matches('/'));
+        // Joining an empty path would add a slash, which the path of a file must not have.
+        let from = if volume.inside.is_empty() { volume.folder } else { volume.folder.join(&volume.inside) };
         if !at.exists() {
             [at.parent(), Some(from.as_path()).filter(|from| !from.exists())]
                 .into_iter()

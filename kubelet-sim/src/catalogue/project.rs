@@ -1,0 +1,93 @@
+//! The project directory, and which files of the machine a manifest may name as its program.
+
+use std::path::{Path, PathBuf};
+
+use super::process::search_directories;
+
+/// The directories with the programs and libraries of the machine.
+pub const SYSTEM_DIRECTORIES: [&str; 6] = ["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"];
+/// The default name of a cluster's directory.
+const CLUSTER_DIRECTORY: &str = ".squall";
+
+/// The directory in which the user created the cluster. All paths are canonical.
+#[derive(Debug, Clone)]
+pub struct Project {
+    /// The base of relative program paths.
+    pub directory: PathBuf,
+    /// The cluster directories, which hold keys and which no sandboxed program may read.
+    pub hidden: Vec<PathBuf>,
+    home: Option<PathBuf>,
+}
+
+impl Project {
+    /// Describes the project in `directory`. The working directory of this process is the directory of its cluster.
+    #[must_use]
+    pub fn at(directory: &Path) -> Self {
+        let canonical = |path: &Path| path.canonicalize().unwrap_or_else(|_| path.to_owned());
+        // `squall test` has a temporary cluster, and the project may have another one.
+        let clusters = [PathBuf::from("."), directory.join(CLUSTER_DIRECTORY)];
+        let mut hidden: Vec<PathBuf> = clusters.iter().map(|path| canonical(path)).collect();
+        hidden.dedup();
+        Self { directory: canonical(directory), hidden, home: std::env::home_dir().map(|home| canonical(&home)) }
+    }
+
+    /// Returns the directory if programs may read all of it: not if it is `/` or contains the user's home directory.
+    #[must_use]
+    pub fn readable_directory(&self) -> Option<&Path> {
+        let contains_home = self.home.as_ref().is_some_and(|home| home.starts_with(&self.directory));
+        (!contains_home && self.directory.parent().is_some()).then_some(&self.directory)
+    }
+
+    /// Checks that a manifest may name `program`. The container can read that file, whatever its `command` is.
+    ///
+    /// # Errors
+    /// If the file is not in the project directory, a system directory or `$PATH`: a sentence for users.
+    pub fn check_program(&self, program: &Path) -> Result<(), String> {
+        let target = program.canonicalize().map_err(|error| format!("{}: {error}", program.display()))?;
+        if self.hidden.iter().any(|hidden| target.starts_with(hidden)) {
+            return Err(format!("{} is in the directory of a cluster", target.display()));
+        }
+        let is_system = SYSTEM_DIRECTORIES.iter().any(|system| target.starts_with(system));
+        // The user installed what is in `$PATH`, so a link there may lead anywhere. A link in the project may not.
+        let is_installed = !program.starts_with(&self.directory)
+            && search_directories().iter().any(|search| search.canonicalize().ok().as_deref() == program.parent());
+        if is_system || is_installed || target.starts_with(&self.directory) {
+            return Ok(());
+        }
+        Err(format!(
+            "{} is outside the project directory {} and the system directories; copy it into the project, \
+             or describe the image in an --images catalogue",
+            target.display(),
+            self.directory.display()
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn project(directory: &Path) -> Project {
+        Project {
+            directory: directory.to_owned(),
+            hidden: vec![directory.join("keeper")],
+            home: Some("/home/me".into()),
+        }
+    }
+
+    #[test]
+    fn home_directory_is_not_readable_as_a_project() {
+        for (directory, is_readable) in [("/home/me/shop", true), ("/home/me", false), ("/home", false), ("/", false)] {
+            assert_eq!(project(Path::new(directory)).readable_directory().is_some(), is_readable, "{directory}");
+        }
+    }
+
+    #[test]
+    fn manifest_names_only_project_and_system_files() {
+        let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("src").canonicalize().unwrap();
+        let check = |path: &str| project(&source).check_program(&source.join(path));
+        assert_eq!((check("lib.rs"), check("/bin/sh")), (Ok(()), Ok(())));
+        assert!(check("/etc/passwd").unwrap_err().contains("outside the project directory"));
+        assert!(check("keeper/mod.rs").unwrap_err().contains("directory of a cluster"));
+    }
+}
