@@ -1,0 +1,82 @@
+//! The command line of `helm template`.
+
+use std::collections::BTreeSet;
+use std::path::Path;
+
+use anyhow::ensure;
+use squall_api::Kind;
+use tokio::process::Command;
+
+use crate::sources::paths;
+use crate::sources::request::{HelmOptions, Request};
+
+/// The release name, unless the user chooses another one.
+const DEFAULT_RELEASE: &str = "test";
+/// The Kubernetes version that Squall's apiserver reports.
+const KUBERNETES_VERSION: &str = "1.36.0";
+
+/// Returns the release name.
+pub fn release(options: &HelmOptions) -> &str {
+    options.release.as_deref().unwrap_or(DEFAULT_RELEASE)
+}
+
+/// Fails if a values file does not exist, which is not the fault of any chart.
+pub fn check_values_files(options: &HelmOptions) -> anyhow::Result<()> {
+    for file in &options.values {
+        // Helm also accepts URLs, and several files separated by commas.
+        let is_one_file = !file.to_string_lossy().contains([':', ',']);
+        ensure!(!is_one_file || file.exists(), "the values file {file:?} does not exist");
+    }
+    Ok(())
+}
+
+/// Returns the command that renders a chart.
+pub fn template(chart: &Path, request: &Request) -> Command {
+    let options = &request.helm;
+    let mut command = Command::new("helm");
+    command.args(["template", "--include-crds", "--skip-tests", "--namespace", request.default_namespace()]);
+    command.args(["--kube-version", options.kube_version.as_deref().unwrap_or(KUBERNETES_VERSION)]);
+    for version in served_api_versions().iter().chain(&options.api_versions) {
+        command.args(["--api-versions", version]);
+    }
+    for file in &options.values {
+        command.arg("--values").arg(file);
+    }
+    for value in &options.set {
+        command.args(["--set", value]);
+    }
+    command.args(["--", release(options)]).arg(paths::as_argument(chart));
+    // The result must not depend on the cluster that the user happens to be connected to.
+    command.env("KUBECONFIG", "/nonexistent/kubeconfig");
+    for variable in ["HELM_NAMESPACE", "HELM_KUBECONTEXT", "HELM_KUBEAPISERVER", "HELM_DEBUG"] {
+        command.env_remove(variable);
+    }
+    command
+}
+
+/// Returns what an installation finds in `.Capabilities.APIVersions`: `policy/v1` and `policy/v1/PodDisruptionBudget`.
+fn served_api_versions() -> BTreeSet<String> {
+    let infos = Kind::ALL.iter().map(|kind| kind.info());
+    infos.flat_map(|info| [info.api_version(), format!("{}/{}", info.api_version(), info.kind)]).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn helm_gets_what_an_installation_would_give_it() {
+        let helm = HelmOptions { api_versions: vec!["example.com/v1".to_owned()], ..HelmOptions::default() };
+        let command = template(Path::new("-web"), &Request { helm, ..Request::default() });
+        let words: Vec<_> = command.as_std().get_args().map(|word| word.to_string_lossy()).collect();
+        let line = words.join(" ");
+        for expected in [
+            "--include-crds --skip-tests --namespace default --kube-version 1.",
+            "--api-versions policy/v1 ",
+            "--api-versions policy/v1/PodDisruptionBudget ",
+            "--api-versions example.com/v1 -- test ./-web",
+        ] {
+            assert!(line.contains(expected), "{expected} is not in {line}");
+        }
+    }
+}

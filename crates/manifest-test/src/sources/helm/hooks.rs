@@ -1,0 +1,53 @@
+//! Applies the meaning of Helm's hook annotations to rendered objects.
+
+use crate::target::Document;
+
+/// When Helm applies an object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Phase {
+    Definitions,
+    Before { weight: i64 },
+    Release,
+    After { weight: i64 },
+}
+
+/// Removes the hooks that neither an installation nor an upgrade runs, and puts the others in their order.
+pub fn arrange(documents: &mut Vec<Document>) {
+    documents.retain(|document| phase(document).is_some());
+    documents.sort_by_cached_key(phase);
+}
+
+fn phase(document: &Document) -> Option<Phase> {
+    let events = document.text("/metadata/annotations/helm.sh~1hook");
+    let runs_on =
+        |wanted: &[&str]| events.split(',').any(|event| wanted.contains(&event.trim().to_lowercase().as_str()));
+    let weight = document.text("/metadata/annotations/helm.sh~1hook-weight").trim().parse().unwrap_or(0);
+    if events.is_empty() {
+        Some(if document.kind() == "CustomResourceDefinition" { Phase::Definitions } else { Phase::Release })
+    } else if runs_on(&["pre-install", "pre-upgrade"]) {
+        Some(Phase::Before { weight })
+    } else {
+        runs_on(&["post-install", "post-upgrade"]).then_some(Phase::After { weight })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn only_hooks_of_installations_and_upgrades_remain() {
+        let hook = |events: &str| Document {
+            json: json!({"metadata": {"name": events, "annotations": {"helm.sh/hook": events}}}),
+            ..Document::default()
+        };
+        let events =
+            ["post-install", "", "test", "pre-delete,post-rollback", "pre-delete, pre-upgrade", "test-success"];
+        let mut documents = events.map(hook).to_vec();
+        arrange(&mut documents);
+        let names: Vec<&str> = documents.iter().map(Document::name).collect();
+        assert_eq!(names, ["pre-delete, pre-upgrade", "", "post-install"]);
+    }
+}

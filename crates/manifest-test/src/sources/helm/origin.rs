@@ -1,0 +1,136 @@
+//! Finds the template and the line that each rendered object comes from.
+
+use std::collections::HashMap;
+use std::path::PathBuf;
+
+use squall_api::manifest;
+use squall_api::place::Place;
+use squall_client::files;
+
+use super::failure::Position;
+use crate::sources::{paths, template};
+use crate::target::{Document, Location, ReadError, Target};
+
+/// What Helm prints before the output of each template.
+const SOURCE_MARKER: &str = "---\n# Source: ";
+
+/// The templates of a chart. Each is read once.
+pub struct Origins {
+    chart: PathBuf,
+    /// `Chart.yaml`, or the archive. It stands for templates that are not files, such as those of packaged subcharts.
+    definition: PathBuf,
+    templates: HashMap<String, Template>,
+}
+
+struct Template {
+    file: String,
+    by_kind: HashMap<String, Candidates>,
+    by_title: HashMap<String, Place>,
+    /// The place of objects whose kind the template does not spell out.
+    fallback: Place,
+}
+
+/// The places of one kind in a template.
+#[derive(Default)]
+struct Candidates {
+    places: Vec<Place>,
+    used: usize,
+}
+
+impl Origins {
+    /// Returns the origins of the chart at a path.
+    pub fn new(chart: PathBuf, definition: PathBuf) -> Self {
+        Self { chart, definition, templates: HashMap::new() }
+    }
+
+    /// Adds the objects in the output of `helm template` to a target.
+    pub fn read(&mut self, output: &str, target: &mut Target) {
+        for (number, chunk) in output.split(SOURCE_MARKER).enumerate() {
+            let (source, text) = if number == 0 { ("", chunk) } else { chunk.split_once('\n').unwrap_or((chunk, "")) };
+            let (documents, errors) = manifest::placed_leniently(text);
+            let template = self.template(source);
+            for (json, _) in documents {
+                let mut document = Document { json, file: template.file.clone(), place: Place::default() };
+                document.place = template.place_of(&document);
+                target.documents.push(document);
+            }
+            target.errors.extend(errors.into_iter().map(|error| ReadError {
+                location: Location { file: template.file.clone(), line: template.fallback.line("").max(1) },
+                message: format!("the rendered template cannot be read: {}", error.message),
+            }));
+        }
+    }
+
+    /// Returns the location of a position in an error of Helm.
+    pub fn locate(&mut self, position: &Position) -> Location {
+        let line = position.line.filter(|_| self.file_of(&position.source).is_some());
+        let template = self.template(&position.source);
+        Location { file: template.file.clone(), line: line.unwrap_or_else(|| template.fallback.line("").max(1)) }
+    }
+
+    fn file_of(&self, source: &str) -> Option<PathBuf> {
+        // The first component is the name of the chart, which may differ from that of its directory.
+        source.split_once('/').map(|(_, inner)| self.chart.join(inner)).filter(|file| file.is_file())
+    }
+
+    fn template(&mut self, source: &str) -> &mut Template {
+        let file = self.file_of(source);
+        self.templates.entry(source.to_owned()).or_insert_with(|| match file {
+            Some(file) => Template::new(paths::display(&file), &files::text(&file).unwrap_or_default()),
+            None => {
+                let subchart = source.split('/').nth(2).unwrap_or_default();
+                let text = files::text(&self.definition).unwrap_or_default();
+                let declares = |line: &str| {
+                    let line = line.trim_start_matches([' ', '-']);
+                    ["name", "alias"].iter().any(|key| template::top_level_value(line, key) == Some(subchart))
+                };
+                let line = (1..).zip(text.lines()).find(|(_, line)| declares(line)).map_or(1, |(number, _)| number);
+                Template { fallback: template::place_at(line), ..Template::new(paths::display(&self.definition), "") }
+            }
+        })
+    }
+}
+
+impl Template {
+    fn new(file: String, text: &str) -> Self {
+        let outlines = template::outlines(text);
+        let computed = outlines.iter().find(|outline| outline.kind == "x").or(outlines.first());
+        let fallback = computed.map_or_else(|| template::place_at(1), |outline| outline.place.clone());
+        let mut template = Self { file, by_kind: HashMap::new(), by_title: HashMap::new(), fallback };
+        for outline in outlines {
+            template.by_title.entry(format!("{} {}", outline.kind, outline.name)).or_insert(outline.place.clone());
+            template.by_kind.entry(outline.kind).or_default().places.push(outline.place);
+        }
+        template
+    }
+
+    /// Returns the place with the object's name, or else the next one of its kind. A loop uses its place repeatedly.
+    fn place_of(&mut self, document: &Document) -> Place {
+        let Some(candidates) = self.by_kind.get_mut(document.kind()) else { return self.fallback.clone() };
+        let next = candidates.places.get(candidates.used % candidates.places.len().max(1));
+        candidates.used += 1;
+        self.by_title.get(&document.title()).or(next).unwrap_or(&self.fallback).clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sources::tests::Tree;
+
+    #[test]
+    fn objects_have_the_file_and_line_of_their_template() {
+        let tree = Tree::new(&[
+            ("Chart.yaml", "name: shop\ndependencies:\n- name: redis\n"),
+            ("templates/a.yaml", "{{- if .on }}\nkind: A\nspec: {{ .a }}\n---\nkind: A\n\nspec: b\n{{- end }}\n"),
+            ("templates/b.yaml", "{{ include \"b\" . }}\n"),
+        ]);
+        let sources = ["templates/a.yaml", "templates/a.yaml", "templates/b.yaml", "charts/redis/templates/c.yaml"];
+        let output = sources.map(|source| format!("---\n# Source: shop/{source}\nkind: A\nspec: 1\n")).concat();
+        let mut target = Target::default();
+        Origins::new(tree.path(""), tree.path("Chart.yaml")).read(&output, &mut target);
+        let locations: Vec<_> =
+            target.documents.iter().map(|document| tree.short(document.location("/spec"))).collect();
+        assert_eq!(locations, ["templates/a.yaml:3", "templates/a.yaml:7", "templates/b.yaml:1", "Chart.yaml:3"]);
+    }
+}

@@ -1,0 +1,59 @@
+//! What a walk leaves out: what `.gitignore` files and the user's patterns match.
+
+use std::path::Path;
+use std::rc::Rc;
+
+use anyhow::Context;
+use ignore::gitignore::{Gitignore, GitignoreBuilder};
+
+/// Returns whether `.gitignore` files, outermost first, ignore an absolute path. The innermost match decides.
+pub fn is_ignored(ignores: &[Rc<Gitignore>], absolute: &Path) -> bool {
+    let is_directory = absolute.is_dir();
+    let mut matches = ignores.iter().rev().map(|ignore| ignore.matched(absolute, is_directory));
+    matches.find(|found| !found.is_none()).is_some_and(|found| found.is_ignore())
+}
+
+/// Reads the `.gitignore` file of a directory.
+pub fn gitignore_in(directory: &Path) -> Option<Rc<Gitignore>> {
+    let file = directory.join(".gitignore");
+    // Like git, use the valid patterns of a file that also has invalid ones.
+    file.is_file().then(|| Rc::new(Gitignore::new(file).0))
+}
+
+/// Returns the `.gitignore` files between the root of the repository and a named directory, outermost first. Without a
+/// repository, the working directory counts as the root. Returns none if they ignore the named directory itself.
+pub fn ignores_above(directory: &Path) -> Vec<Rc<Gitignore>> {
+    let repository = directory.ancestors().find(|ancestor| ancestor.join(".git").exists()).map(Path::to_owned);
+    let Some(root) = repository.or_else(|| std::env::current_dir().ok()) else { return Vec::new() };
+    let above = directory.ancestors().skip(1).take_while(|ancestor| ancestor.starts_with(&root));
+    let mut ignores: Vec<_> = above.filter_map(gitignore_in).collect();
+    ignores.reverse();
+    if ignores.iter().any(|ignore| ignore.matched_path_or_any_parents(directory, true).is_ignore()) {
+        ignores.clear();
+    }
+    ignores
+}
+
+/// The user's patterns. One with a slash is relative to the working directory or to the named directory.
+pub struct Exclusions(Vec<Gitignore>);
+
+impl Exclusions {
+    /// Compiles the patterns for the walk of the directory `root`.
+    pub fn new(patterns: &[String], root: &Path) -> anyhow::Result<Self> {
+        let mut matchers = Vec::new();
+        for base in std::env::current_dir().into_iter().chain([root.to_owned()]) {
+            let mut builder = GitignoreBuilder::new(base);
+            for pattern in patterns {
+                let line = pattern.strip_prefix('.').filter(|rest| rest.starts_with('/')).unwrap_or(pattern);
+                builder.add_line(None, line).with_context(|| format!("reading the exclude pattern {pattern:?}"))?;
+            }
+            matchers.push(builder.build().context("reading the exclude patterns")?);
+        }
+        Ok(Self(matchers))
+    }
+
+    /// Returns whether a pattern excludes an absolute path.
+    pub fn matches(&self, absolute: &Path) -> bool {
+        self.0.iter().any(|matcher| !matcher.is_empty() && matcher.matched(absolute, absolute.is_dir()).is_ignore())
+    }
+}

@@ -1,0 +1,10 @@
+//! Chooses the kustomizations to test, and builds them with `kustomize build` or `kubectl kustomize`.
+
+mod build;
+mod file;
+mod origin;
+mod select;
+
+pub use build::build;
+pub use file::file_in;
+pub use select::{Overlay, select};

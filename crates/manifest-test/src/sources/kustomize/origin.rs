@@ -1,0 +1,116 @@
+//! Finds the file and the line that each object of a built kustomization comes from.
+
+use std::collections::{HashMap, HashSet};
+
+use super::file::Kustomization;
+use super::select::{Graph, Overlay};
+use crate::sources::{paths, template};
+use crate::target::Document;
+
+/// The maximum number of inclusions that are followed. A base may be included many times, with different prefixes.
+const MAX_INCLUSIONS: usize = 10_000;
+/// The maximum length of the name of an object.
+const MAX_NAME_BYTES: usize = 253;
+
+/// An object's kind, namespace and name. The namespace is empty in keys that match any.
+#[derive(Clone, PartialEq, Eq, Hash)]
+struct Key<'a> {
+    kind: &'a str,
+    namespace: &'a str,
+    name: String,
+}
+
+/// A kustomization, with what those that include it do to its objects.
+struct Inclusion<'a> {
+    kustomization: &'a Kustomization,
+    prefix: String,
+    suffix: String,
+    namespace: &'a str,
+}
+
+/// Gives each built object the file and place of its source, or else those of the kustomization file.
+pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
+    let Some(root) = overlay.graph.get(&overlay.real) else { return };
+    let mut by_built_name = HashMap::new();
+    let mut by_own_name = HashMap::new();
+    for Inclusion { kustomization, prefix, suffix, namespace } in inclusions(&overlay.graph, root) {
+        for source in &kustomization.objects {
+            let namespace = if namespace.is_empty() { source.namespace_or("") } else { namespace };
+            let key = Key { kind: source.kind(), namespace, name: format!("{prefix}{}{suffix}", source.name()) };
+            by_built_name.entry(Key { namespace: "", ..key.clone() }).or_insert(source);
+            by_built_name.insert(key, source);
+            by_own_name.insert(Key { kind: source.kind(), namespace: "", name: source.name().to_owned() }, source);
+        }
+    }
+    let fallback = Document { file: paths::display(&root.file), place: template::place_at(1), ..Document::default() };
+    for document in documents {
+        let key = |namespace, name: &str| Key { kind: document.kind(), namespace, name: name.to_owned() };
+        let exact =
+            [document.namespace_or(""), ""].into_iter().find_map(|it| by_built_name.get(&key(it, document.name())));
+        // Generators append a hash, and components and transformers may add to names too.
+        let partial = || parts(document.name()).into_iter().find_map(|part| by_own_name.get(&key("", part)));
+        let source = exact.or_else(partial).copied().unwrap_or(&fallback);
+        let (file, place) = (source.file.clone(), source.place.clone());
+        document.file = file;
+        document.place = place;
+    }
+}
+
+fn inclusions<'a>(graph: &'a Graph, root: &'a Kustomization) -> Vec<Inclusion<'a>> {
+    let include = |kustomization: &'a Kustomization, parent: &Inclusion<'a>| Inclusion {
+        kustomization,
+        prefix: format!("{}{}", parent.prefix, kustomization.prefix),
+        suffix: format!("{}{}", kustomization.suffix, parent.suffix),
+        namespace: if parent.namespace.is_empty() { &kustomization.namespace } else { parent.namespace },
+    };
+    let top = Inclusion { kustomization: root, prefix: String::new(), suffix: String::new(), namespace: "" };
+    let mut pending = vec![include(root, &top)];
+    let mut all = Vec::new();
+    while let Some(next) = pending.pop().filter(|_| all.len() < MAX_INCLUSIONS) {
+        let children = next.kustomization.directories.iter().filter_map(|directory| graph.get(&directory.real));
+        pending.extend(children.map(|child| include(child, &next)));
+        all.push(next);
+    }
+    all
+}
+
+/// Returns the runs of dash-separated words in a name, longest first.
+fn parts(name: &str) -> Vec<&str> {
+    let dashes = || name.match_indices('-').map(|(at, _)| at).take_while(|at| *at < MAX_NAME_BYTES);
+    let starts = [0].into_iter().chain(dashes().map(|at| at + 1));
+    let runs = starts.flat_map(|start| dashes().chain([name.len()]).filter_map(move |end| name.get(start..end)));
+    let mut seen = HashSet::new();
+    let mut parts: Vec<&str> = runs.filter(|part| !part.is_empty() && seen.insert(*part)).collect();
+    parts.sort_by_key(|part| std::cmp::Reverse(part.len()));
+    parts
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+    use crate::sources::tests::Tree;
+    use crate::sources::{kustomize, walk};
+
+    #[test]
+    fn objects_have_the_file_and_line_of_their_source() {
+        let tree = Tree::new(&[
+            ("base/kustomization.yaml", "resources: [web.yaml]\nconfigMapGenerator:\n- name: settings\n"),
+            ("base/web.yaml", "kind: Service\nmetadata: {name: web}\n---\nkind: Service\nmetadata: {name: test-web}\n"),
+            ("prod/kustomization.yaml", "resources: [../base]\nnamePrefix: test-\n"),
+        ]);
+        let selection = kustomize::select(&walk::walk(&tree.request(&["prod"])).unwrap().kustomizations);
+        for (kind, name, expected) in [
+            ("Service", "test-web", "base/web.yaml:2"),
+            ("Service", "test-test-web", "base/web.yaml:5"),
+            ("ConfigMap", "test-settings-7h8f9", "base/kustomization.yaml:3"),
+            ("Secret", "unknown", "prod/kustomization.yaml:1"),
+        ] {
+            let mut documents =
+                [Document { json: json!({"kind": kind, "metadata": {"name": name}}), ..Document::default() }];
+            assign(&selection.overlays[0], &mut documents);
+            assert_eq!(tree.short(documents[0].location("/metadata/name")), expected);
+        }
+    }
+}

@@ -1,0 +1,173 @@
+//! Chooses the kustomizations that are deployed: those that no other one includes.
+
+use std::collections::{HashMap, HashSet};
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use super::file::{Directory, Kustomization};
+use crate::sources::walk::Entry;
+use crate::sources::{paths, workload};
+use crate::target::Skipped;
+
+/// The kustomizations that were found and all that they include, by the real path of their directory.
+#[derive(Debug, Default)]
+pub struct Graph(HashMap<PathBuf, Kustomization>);
+
+/// A kustomization to test.
+#[derive(Debug)]
+pub struct Overlay {
+    /// The normalized path of its directory.
+    pub path: PathBuf,
+    /// Whether the user named it.
+    pub is_named: bool,
+    pub(super) real: PathBuf,
+    pub(super) graph: Arc<Graph>,
+}
+
+/// The result of [`select`].
+#[derive(Debug, Default)]
+pub struct Selection {
+    /// The kustomizations to test.
+    pub overlays: Vec<Overlay>,
+    /// The components with workloads that no overlay includes, and the templates of kustomizations.
+    pub skipped: Vec<Skipped>,
+    inputs: HashSet<PathBuf>,
+    inputs_of_named: HashSet<PathBuf>,
+}
+
+impl Selection {
+    /// Returns whether a file is the input of a kustomization, and so not a plain manifest. For a file that the user
+    /// named, only kustomizations that were named too count.
+    pub fn uses(&self, file: &Entry) -> bool {
+        if file.is_named { &self.inputs_of_named } else { &self.inputs }.contains(&file.real)
+    }
+}
+
+/// Chooses among the directories that have a kustomization file.
+pub fn select(found: &[Entry]) -> Selection {
+    let graph = Arc::new(Graph::read(found));
+    let is_deployable = |entry: &&Entry| graph.get(&entry.real).is_some_and(|it| !it.is_component && !it.is_template);
+    let deployable = || found.iter().filter(is_deployable);
+    let children = deployable().filter_map(|entry| graph.get(&entry.real)).flat_map(|it| &it.directories);
+    let mut included = HashSet::new();
+    graph.visit(children.map(|child| child.real.as_path()), &mut included);
+
+    let is_root = |entry: &&Entry| entry.is_named || is_deployable(entry) && !included.contains(entry.real.as_path());
+    let mut roots: Vec<&Entry> = found.iter().filter(is_root).collect();
+    let mut covered = HashSet::new();
+    graph.visit(roots.iter().map(|root| root.real.as_path()), &mut covered);
+    // Kustomizations that include each other have no root. One of them is built, so that kustomize reports the cycle.
+    for entry in deployable() {
+        if !graph.visit([entry.real.as_path()], &mut covered).is_empty() {
+            roots.push(entry);
+        }
+    }
+
+    let uncovered = found.iter().filter(|entry| !covered.contains(entry.real.as_path()));
+    let named = found.iter().filter(|entry| entry.is_named).map(|entry| entry.real.as_path());
+    let overlay = |root: &Entry| Overlay {
+        path: root.path.clone(),
+        is_named: root.is_named,
+        real: root.real.clone(),
+        graph: Arc::clone(&graph),
+    };
+    Selection {
+        overlays: roots.into_iter().map(overlay).collect(),
+        skipped: uncovered.filter_map(|entry| skipped(entry, graph.get(&entry.real)?)).collect(),
+        inputs: graph.0.values().flat_map(|it| it.inputs.iter().cloned()).collect(),
+        inputs_of_named: graph.visit(named, &mut HashSet::new()).iter().flat_map(|it| it.inputs.clone()).collect(),
+    }
+}
+
+fn skipped(entry: &Entry, kustomization: &Kustomization) -> Option<Skipped> {
+    let reason = if kustomization.is_template {
+        "it is an unrendered template; render it and test the result"
+    } else if kustomization.objects.iter().any(workload::is_workload) {
+        "it is a component that no kustomization includes; test an overlay that includes it"
+    } else {
+        return None;
+    };
+    Some(Skipped {
+        what: format!("kustomization {}", entry.path.display()),
+        location: paths::first_line(&kustomization.file),
+        reason: reason.to_owned(),
+    })
+}
+
+impl Graph {
+    fn read(found: &[Entry]) -> Self {
+        let mut graph = Self::default();
+        let directory = |entry: &Entry| Directory { path: entry.path.clone(), real: entry.real.clone() };
+        let mut pending: Vec<Directory> = found.iter().rev().map(directory).collect();
+        while let Some(Directory { path, real }) = pending.pop() {
+            if !graph.0.contains_key(&real)
+                && let Some(kustomization) = Kustomization::read(&path)
+            {
+                pending.extend(kustomization.directories.iter().cloned());
+                graph.0.insert(real, kustomization);
+            }
+        }
+        graph
+    }
+
+    /// Returns the kustomization in a directory.
+    pub fn get(&self, real: &Path) -> Option<&Kustomization> {
+        self.0.get(real)
+    }
+
+    /// Returns the kustomizations in `starts` and all that they include, except those that were visited before.
+    pub fn visit<'a>(
+        &'a self,
+        starts: impl IntoIterator<Item = &'a Path>,
+        visited: &mut HashSet<&'a Path>,
+    ) -> Vec<&'a Kustomization> {
+        let mut pending: Vec<&Path> = starts.into_iter().collect();
+        let mut reached = Vec::new();
+        while let Some(real) = pending.pop() {
+            if let Some(kustomization) = self.get(real).filter(|_| visited.insert(real)) {
+                pending.extend(kustomization.directories.iter().map(|directory| directory.real.as_path()));
+                reached.push(kustomization);
+            }
+        }
+        reached
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sources::tests::{Tree, deployment};
+    use crate::sources::walk;
+
+    #[test]
+    fn overlays_are_selected_and_their_inputs_are_not_plain_manifests() {
+        let web = deployment("web");
+        let tree = Tree::new(&[
+            ("base/kustomization.yaml", "resources: [web.yaml]"),
+            ("base/web.yaml", &web),
+            ("base/unlisted.yaml", &web),
+            ("dev/kustomization.yaml", "resources: [../base]\npatches: [{path: more.yaml}]"),
+            ("dev/more.yaml", &web),
+            ("prod/kustomization.yml", "bases: [../base]\nconfigMapGenerator: [{name: a, files: [key=a.json]}]"),
+            ("prod/a.json", "{}"),
+            ("extra/kustomization.yaml", "kind: Component\nresources: [web.yaml]"),
+            ("extra/web.yaml", &web),
+            ("loop/a/kustomization.yaml", "resources: [../b]"),
+            ("loop/b/kustomization.yaml", "resources: [../a]"),
+        ]);
+        for (paths, expected) in
+            [(vec![""], vec!["dev", "prod", "loop/a"]), (vec!["", "base"], vec!["base", "dev", "prod", "loop/a"])]
+        {
+            let found = walk::walk(&tree.request(&paths)).unwrap();
+            let selection = select(&found.kustomizations);
+            let overlays: Vec<_> = selection.overlays.iter().map(|it| tree.short(it.path.display())).collect();
+            assert_eq!(overlays, expected);
+            let plain = found.files.iter().filter(|file| !selection.uses(file));
+            assert_eq!(plain.map(|file| tree.short(file.path.display())).collect::<Vec<_>>(), ["base/unlisted.yaml"]);
+            assert_eq!(
+                selection.skipped.iter().map(|it| tree.short(&it.what)).collect::<Vec<_>>(),
+                ["kustomization extra"]
+            );
+        }
+    }
+}

@@ -1,0 +1,28 @@
+//! Finds the manifests at the paths that the user names, and divides them into targets.
+//!
+//! `walk` lists charts, kustomizations and other files. `helm` and `kustomize` render the first two, and `plain` reads
+//! and groups the rest. Nothing here validates an object or changes a file.
+
+mod request;
+
+mod discovery;
+mod walk;
+
+mod helm;
+mod kustomize;
+mod plain;
+
+mod background;
+mod download;
+mod ignores;
+mod paths;
+mod placeholders;
+mod program;
+mod template;
+mod workload;
+
+#[cfg(test)]
+mod tests;
+
+pub use discovery::discover;
+pub use request::{Discovery, HelmOptions, Request};

@@ -1,0 +1,65 @@
+//! Paths as reports show them: without `a/../b` and without a leading `./`.
+
+use std::path::{Component, Path, PathBuf};
+
+use crate::target::Location;
+
+/// Returns the shortest spelling of a path. The working directory is `.`.
+pub fn normalize(path: &Path) -> PathBuf {
+    let mut normal = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::CurDir => {}
+            // The parent of a symbolic link is that of its target.
+            Component::ParentDir if normal.is_symlink() => {
+                normal = relative_to_working_directory(&normal.join("..")).unwrap_or_else(|| normal.join(".."));
+            }
+            Component::ParentDir if normal.file_name().is_some() => {
+                normal.pop();
+            }
+            other => normal.push(other),
+        }
+    }
+    if normal.as_os_str().is_empty() { PathBuf::from(".") } else { normal }
+}
+
+/// Resolves a path. The result is relative if the path was, and if it is below the working directory.
+fn relative_to_working_directory(path: &Path) -> Option<PathBuf> {
+    let real = path.canonicalize().ok()?;
+    let working_directory = std::env::current_dir().ok().filter(|_| path.is_relative());
+    let relative = working_directory.and_then(|directory| real.strip_prefix(directory).ok().map(Path::to_owned));
+    Some(relative.unwrap_or(real))
+}
+
+/// Returns a path as reports show it.
+pub fn display(path: &Path) -> String {
+    normalize(path).display().to_string()
+}
+
+/// Returns the location of a file as a whole.
+pub fn first_line(path: &Path) -> Location {
+    Location { file: display(path), line: 1 }
+}
+
+/// Returns a path that a program cannot mistake for an option, a URL or the name of a repository.
+pub fn as_argument(path: &Path) -> PathBuf {
+    Path::new(".").join(path)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn paths_are_normalized() {
+        for (path, expected) in [
+            ("./a/b.yaml", "a/b.yaml"),
+            ("overlays/prod/../../base/./cm.yaml", "base/cm.yaml"),
+            ("a/..", "."),
+            ("../../a/", "../../a"),
+            ("/a/../b", "/b"),
+        ] {
+            assert_eq!(display(Path::new(path)), expected);
+        }
+    }
+}

@@ -1,0 +1,229 @@
+//! Decides whether a file that the walk found is meant to be applied to a cluster.
+
+use std::path::Path;
+
+use serde_json::Value;
+use squall_api::Kind;
+use squall_api::manifest::{self, SyntaxError};
+
+use crate::sources::template::{self, top_level_value};
+use crate::sources::workload::{self, items};
+use crate::sources::{kustomize, placeholders};
+use crate::target::Document;
+
+/// How the files that `squall test` writes begin.
+const OWN_OUTPUT: &str = "# Written by \"squall test";
+/// The API groups of files that configure tools. Groups that end in `.config.k8s.io` are of this kind too.
+const TOOL_GROUPS: [&str; 17] = [
+    "builtin",
+    "skaffold",
+    "kind.x-k8s.io",
+    "kind.sigs.k8s.io",
+    "kubeadm.k8s.io",
+    "audit.k8s.io",
+    "apiserver.k8s.io",
+    "kops.k8s.io",
+    "eksctl.io",
+    "k3d.io",
+    "ctlptl.dev",
+    "kpt.dev",
+    "kuttl.dev",
+    "backstage.io",
+    "chainsaw.kyverno.io",
+    "cli.kyverno.io",
+    "deploy.cloud.google.com",
+];
+
+/// What a file is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Class {
+    /// It is meant to be applied, even if it is broken.
+    Manifest,
+    /// It becomes a manifest when a template engine renders it.
+    Template,
+    /// It is something else.
+    Other,
+}
+
+/// Returns whether a file is not a manifest, judging without parsing it.
+pub fn is_obviously_other(text: &str) -> bool {
+    text.starts_with(OWN_OUTPUT) || !text.contains("kind") && !text.contains("apiVersion")
+}
+
+/// Classifies a file by its path, its text and the result of parsing it.
+pub fn classify(path: &Path, text: &str, documents: &[Document], errors: &[SyntaxError]) -> Class {
+    let objects: Vec<&Document> = documents.iter().filter(|document| is_object(document)).collect();
+    if objects.is_empty() && (errors.is_empty() || !resembles_manifest(text)) {
+        Class::Other
+    } else if is_template(text, &objects, errors) {
+        Class::Template
+    } else if errors.is_empty() && is_patch(path, &objects) {
+        Class::Other
+    } else {
+        Class::Manifest
+    }
+}
+
+/// Returns whether a document configures a tool, although it looks like an object.
+pub fn is_tool_configuration(document: &Document) -> bool {
+    let is_local = document.text("/metadata/annotations/config.kubernetes.io~1local-config") == "true";
+    let is_function = !document.text("/metadata/annotations/config.kubernetes.io~1function").is_empty();
+    is_local || is_function || is_tool_version(document.text("/apiVersion"))
+}
+
+fn is_tool_version(api_version: &str) -> bool {
+    let group = api_version.split('/').next().unwrap_or_default();
+    TOOL_GROUPS.contains(&group) || group.ends_with(".config.k8s.io")
+}
+
+fn is_built_in_kind(kind: &str) -> bool {
+    Kind::ALL.iter().any(|known| known.info().kind == kind)
+}
+
+/// Returns whether a document is meant as an object, even if it lacks one of `apiVersion`, `kind` and `metadata`.
+fn is_object(document: &Document) -> bool {
+    let api_version = document.text("/apiVersion");
+    let has_metadata = document.json.get("metadata").is_some();
+    let is_meant = match (api_version, document.kind()) {
+        ("", kind) => has_metadata && is_built_in_kind(kind),
+        (_, "") => has_metadata && Kind::ALL.iter().any(|known| known.info().api_version() == api_version),
+        // Values files have `kind` and `apiVersion` too, but no `spec`.
+        (_, kind) => {
+            has_metadata
+                || is_built_in_kind(kind) && ["spec", "data"].iter().any(|key| document.json.get(key).is_some())
+        }
+    };
+    is_meant && !is_tool_configuration(document)
+}
+
+/// Returns whether a text that cannot be parsed has the top-level lines of an object.
+pub fn resembles_manifest(text: &str) -> bool {
+    if text.trim_start().strip_prefix('{').is_some_and(|rest| rest.trim_start().starts_with('"')) {
+        let first_key = text.split('"').nth(1).unwrap_or_default();
+        return ["apiVersion", "kind"].contains(&first_key) && text.contains("\"metadata\"");
+    }
+    let value = |key: &str| text.lines().find_map(|line| top_level_value(line, key));
+    let has_metadata = text.lines().any(|line| line.starts_with("metadata:"));
+    match (value("apiVersion"), value("kind")) {
+        (Some(version), Some(_)) => !is_tool_version(version),
+        (Some(version), None) => has_metadata && !is_tool_version(version),
+        (None, Some(kind)) => has_metadata && is_built_in_kind(kind),
+        (None, None) => false,
+    }
+}
+
+/// Directives in ConfigMap data or annotations do not make a template: they are for the program that reads them.
+fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> bool {
+    let has_directive = |line: &str| ["{{", "{%", "<%"].iter().any(|marker| line.contains(marker));
+    let lines: Vec<&str> = text.lines().collect();
+    let is_ytt = |line: &&str| line.starts_with("#@ ") || line.starts_with("#@overlay");
+    if lines.iter().any(is_ytt) || objects.iter().any(|object| placeholders::has_template_directive(object)) {
+        return true;
+    }
+    if !has_directive(text) {
+        return false;
+    }
+    let is_at_directive = |error: &SyntaxError| {
+        let index = usize::try_from(error.line.saturating_sub(1)).unwrap_or(usize::MAX);
+        lines.get(index).is_some_and(|line| has_directive(line))
+    };
+    lines.iter().any(|line| ["{{", "{%", "<%"].iter().any(|marker| line.starts_with(marker)))
+        || errors.iter().any(is_at_directive)
+        || !errors.is_empty() && manifest::placed_leniently(&template::without_directives(text)).1.is_empty()
+}
+
+/// Returns whether objects are strategic merge patches. A workload that only lacks its selector is a broken manifest,
+/// unless the file's name or place says otherwise.
+fn is_patch(path: &Path, objects: &[&Document]) -> bool {
+    let workloads: Vec<&Document> = objects.iter().copied().filter(|object| workload::is_workload(object)).collect();
+    if objects.iter().any(|object| has_patch_directive(&object.json)) {
+        return true;
+    }
+    if workloads.iter().any(|workload| has_images(workload) && has_selector(workload)) {
+        return false;
+    }
+    let directory = path.parent().unwrap_or(Path::new(""));
+    let stem = path.file_stem().unwrap_or_default().to_string_lossy().to_lowercase();
+    let is_called_patch = stem.split(|c: char| !c.is_alphabetic()).any(|word| word == "patch" || word == "patches")
+        || directory.ends_with("patches");
+    let is_fragment = |workload: &&Document| {
+        let is_controller = !["Pod", "Job", "CronJob"].contains(&workload.kind());
+        is_controller && workload.json["spec"].is_object() && !has_images(workload) && !has_selector(workload)
+    };
+    is_called_patch
+        || !workloads.is_empty() && kustomize::file_in(directory).is_some()
+        || workloads.len() == objects.len() && workloads.iter().all(is_fragment)
+}
+
+fn has_patch_directive(value: &Value) -> bool {
+    match value {
+        Value::Object(fields) => fields.iter().any(|(key, field)| {
+            key == "$patch"
+                || key == "$retainKeys"
+                || key.starts_with("$setElementOrder/")
+                || has_patch_directive(field)
+        }),
+        Value::Array(items) => items.iter().any(has_patch_directive),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => false,
+    }
+}
+
+fn has_images(workload: &Document) -> bool {
+    let containers = workload::pod_template(workload).map(|template| items(template, "/spec/containers"));
+    containers.unwrap_or_default().iter().any(|container| container.get("image").is_some())
+}
+
+/// Returns whether a workload says which pods are its own, or does not have to.
+fn has_selector(workload: &Document) -> bool {
+    let has = |pointer: &str| workload.json.pointer(pointer).is_some();
+    ["Pod", "Job", "CronJob"].contains(&workload.kind())
+        || has("/spec/selector")
+        || has("/spec/template/metadata/labels")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::sources::tests::deployment;
+
+    #[test]
+    fn files_are_classified() {
+        const HEAD: &str = "apiVersion: apps/v1\nkind: Deployment\nmetadata:\n  name: web\n";
+        const IMAGE: &str = "spec: {template: {spec: {containers: [{name: a, image: a}]}}}\n";
+        const RULES: &str =
+            "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: a}\ndata:\n  a: |\n    {{ $labels.pod }}\n";
+        for (name, text, expected) in [
+            ("web.yaml", deployment("web"), Class::Manifest),
+            ("patch-server.yaml", deployment("web"), Class::Manifest),
+            ("no-version.yaml", deployment("web").replace("apiVersion: apps/v1\n", ""), Class::Manifest),
+            ("no-kind.yaml", deployment("web").replace("kind: Deployment\n", ""), Class::Manifest),
+            ("no-selector.yaml", format!("{HEAD}{IMAGE}"), Class::Manifest),
+            ("broken.yaml", format!("{HEAD}a: b: c\n"), Class::Manifest),
+            ("broken.json", r#"{"apiVersion": "v1", "kind": "Pod", "metadata": {"#.to_owned(), Class::Manifest),
+            ("rules.yaml", RULES.to_owned(), Class::Manifest),
+            ("broken-rules.yaml", format!("{RULES}a: b: c\n"), Class::Manifest),
+            ("go.yaml", format!("{{{{- if .on }}}}\n{HEAD}{{{{- end }}}}\n"), Class::Template),
+            ("quoted.yaml", deployment("'{{ name }}'"), Class::Template),
+            ("unquoted.yaml", format!("{HEAD}spec:\n  replicas: {{{{ count }}}}\n"), Class::Template),
+            ("jinja.yaml", format!("{HEAD}  {{% if a %}}\n  namespace: a\n  {{% endif %}}\n"), Class::Template),
+            ("replicas.yaml", format!("{HEAD}spec: {{replicas: 3}}\n"), Class::Other),
+            ("image_patch.yaml", format!("{HEAD}{IMAGE}"), Class::Other),
+            ("delete.yaml", format!("{HEAD}$patch: delete\n"), Class::Other),
+            ("operations.yaml", "- op: add\n  path: /kind\n  value: a\n".to_owned(), Class::Other),
+            ("values.yaml", "kind: Deployment\nreplicas: 3\n".to_owned(), Class::Other),
+            ("package.json", r#"{"name": "a", "kind": "b"}"#.to_owned(), Class::Other),
+            ("kubeconfig.yaml", "apiVersion: v1\nkind: Config\n".to_owned(), Class::Other),
+            ("skaffold.yaml", "apiVersion: skaffold/v4\nkind: Config\nmetadata: {name: a}\n".to_owned(), Class::Other),
+            (
+                "eks.yaml",
+                "apiVersion: eksctl.io/v1alpha5\nkind: ClusterConfig\nmetadata: {}\n".to_owned(),
+                Class::Other,
+            ),
+        ] {
+            let (placed, errors) = manifest::placed_leniently(&text);
+            let documents: Vec<_> =
+                placed.into_iter().map(|(json, _)| Document { json, ..Document::default() }).collect();
+            assert_eq!(classify(Path::new(name), &text, &documents, &errors), expected, "{name}");
+        }
+    }
+}

@@ -1,0 +1,97 @@
+//! Merges linked units into groups, nearest first, but never two that define the same object.
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
+
+use super::links;
+use super::unit::{Identity, Unit};
+
+/// The units of one target.
+#[derive(Debug, Default)]
+pub struct Group<'a> {
+    /// The indexes of the units that belong to this group only.
+    pub members: BTreeSet<usize>,
+    /// The indexes of units without workloads that other groups may have too, such as the configuration that `dev` and
+    /// `prod` share.
+    pub borrowed: BTreeSet<usize>,
+    identities: HashSet<Identity<'a>>,
+}
+
+struct Groups<'a> {
+    /// Groups that were merged into others are empty.
+    groups: Vec<Group<'a>>,
+    /// The index of the group of each unit.
+    group_of: Vec<usize>,
+}
+
+/// Groups units. The files that the user named are tested with the directories in `named_directories`.
+pub fn group<'a>(units: &'a [Unit], named_directories: &[PathBuf], namespace: &'a str) -> Vec<Group<'a>> {
+    let identities = |unit: &'a Unit| unit.documents().filter_map(|document| Identity::of(document, namespace));
+    let alone =
+        |(index, unit)| Group { members: [index].into(), identities: identities(unit).collect(), ..Group::default() };
+    let mut all =
+        Groups { groups: units.iter().enumerate().map(alone).collect(), group_of: (0..units.len()).collect() };
+    let links = links::find(units);
+    for link in links.iter().filter(|link| !link.is_shared) {
+        if !all.conflict(link.user, link.provider) {
+            all.merge(link.user, link.provider);
+        }
+    }
+    if let Some(named) = units.iter().position(|unit| unit.is_named) {
+        for directory in named_directories {
+            if let Some(unit) = all.main_unit(units, directory) {
+                all.merge(named, unit);
+            }
+        }
+    }
+    let mut lent = HashSet::new();
+    for link in links.iter().filter(|link| !units[link.provider].has_workloads) {
+        let group = &mut all.groups[all.group_of[link.user]];
+        let provided = || identities(&units[link.provider]);
+        let is_new = !group.members.contains(&link.provider) && !group.borrowed.contains(&link.provider);
+        if is_new && !provided().any(|identity| group.identities.contains(&identity)) {
+            group.identities.extend(provided());
+            group.borrowed.insert(link.provider);
+            if group.members.iter().any(|member| units[*member].has_workloads) {
+                lent.insert(link.provider);
+            }
+        }
+    }
+    // A unit that is tested with workloads elsewhere needs no target of its own, unless it has errors to report.
+    let is_needed = |member: &usize| {
+        let unit = &units[*member];
+        !lent.contains(member) || unit.is_named || unit.files.iter().any(|file| !file.errors.is_empty())
+    };
+    all.groups.retain(|group| group.members.iter().any(is_needed));
+    all.groups
+}
+
+impl Groups<'_> {
+    fn conflict(&self, left: usize, right: usize) -> bool {
+        let (left, right) = (self.group_of[left], self.group_of[right]);
+        left != right && !self.groups[left].identities.is_disjoint(&self.groups[right].identities)
+    }
+
+    /// Moves the smaller group into the larger one, which keeps the total work near-linear.
+    fn merge(&mut self, left: usize, right: usize) {
+        let mut pair = [self.group_of[left], self.group_of[right]];
+        pair.sort_by_key(|group| self.groups[*group].identities.len() + self.groups[*group].members.len());
+        let [smaller, larger] = pair;
+        if smaller != larger {
+            let moved = std::mem::take(&mut self.groups[smaller]);
+            moved.members.iter().for_each(|member| self.group_of[*member] = larger);
+            self.groups[larger].members.extend(moved.members);
+            self.groups[larger].identities.extend(moved.identities);
+        }
+    }
+
+    /// Returns the unit that stands for a named directory: its own files, or else the only group below it.
+    fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
+        let directory = directory.strip_prefix(".").unwrap_or(directory);
+        let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);
+        let below: Vec<usize> = (0..units.len()).filter(is_below).collect();
+        let first = *below.first()?;
+        let is_one_group = below.iter().all(|unit| self.group_of[*unit] == self.group_of[first]);
+        (units[first].path == directory || is_one_group).then_some(first)
+    }
+}

@@ -1,0 +1,11 @@
+//! Reads manifests that need no rendering, and groups them into the targets that are deployed together.
+
+mod classify;
+mod file;
+mod group;
+mod links;
+mod references;
+mod targets;
+mod unit;
+
+pub use targets::{Manifests, read};

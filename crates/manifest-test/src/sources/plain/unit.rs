@@ -1,0 +1,112 @@
+//! Divides files into units, which are never split between targets. A unit is usually a directory.
+
+use std::collections::{BTreeMap, HashMap, HashSet};
+use std::path::{Path, PathBuf};
+
+use super::file::ManifestFile;
+use crate::sources::workload;
+use crate::target::Document;
+
+/// Two files in a directory are alternatives, such as `install.yaml` and `install-ha.yaml`, if they define this many of
+/// the same objects and one of those is a workload. A smaller overlap is more likely an accidental duplicate.
+const MIN_SHARED_BY_ALTERNATIVES: usize = 3;
+
+/// Files that are always tested together.
+#[derive(Debug, Default)]
+pub struct Unit {
+    /// The directory; or the file, if it is one of several alternatives.
+    pub path: PathBuf,
+    /// The files.
+    pub files: Vec<ManifestFile>,
+    /// Whether these are the files that the user named.
+    pub is_named: bool,
+    /// Whether this is a file that repeats the objects of another file in its directory.
+    pub is_alternative: bool,
+    /// Whether any of the objects runs pods.
+    pub has_workloads: bool,
+}
+
+/// What makes two documents definitions of the same object.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Identity<'a> {
+    kind: &'a str,
+    namespace: &'a str,
+    name: &'a str,
+}
+
+impl<'a> Identity<'a> {
+    /// Returns the identity of a document, if it has a name.
+    pub fn of(document: &'a Document, default_namespace: &'a str) -> Option<Self> {
+        // Copies of a workload for several environments often differ only in their namespace.
+        let namespace = if workload::is_workload(document) { "" } else { document.namespace_or(default_namespace) };
+        (!document.name().is_empty()).then(|| Self { kind: document.kind(), namespace, name: document.name() })
+    }
+}
+
+impl Unit {
+    fn new(path: PathBuf, files: Vec<ManifestFile>) -> Self {
+        let has_workloads = files.iter().flat_map(|file| &file.documents).any(workload::is_workload);
+        Self { path, files, has_workloads, ..Self::default() }
+    }
+
+    /// Returns the objects of all files.
+    pub fn documents(&self) -> impl Iterator<Item = &Document> {
+        self.files.iter().flat_map(|file| &file.documents)
+    }
+}
+
+/// Returns the units, sorted by path.
+pub fn divide(named: Vec<ManifestFile>, found: Vec<ManifestFile>) -> Vec<Unit> {
+    let mut units = Vec::new();
+    if let Some(first) = named.first() {
+        units.push(Unit { is_named: true, ..Unit::new(directory_of(&first.path), named) });
+    }
+    let mut directories: BTreeMap<PathBuf, Vec<ManifestFile>> = BTreeMap::new();
+    for file in found {
+        directories.entry(directory_of(&file.path)).or_default().push(file);
+    }
+    for (directory, files) in directories {
+        let alternatives = alternatives(&files);
+        let mut together = Vec::new();
+        for (index, file) in files.into_iter().enumerate() {
+            if alternatives.contains(&index) {
+                units.push(Unit { is_alternative: true, ..Unit::new(file.path.clone(), vec![file]) });
+            } else {
+                together.push(file);
+            }
+        }
+        if !together.is_empty() {
+            units.push(Unit::new(directory, together));
+        }
+    }
+    units.sort_by(|left, right| left.path.cmp(&right.path));
+    units
+}
+
+/// Returns the directory of a file. The working directory is the empty path, which is a prefix of all relative paths.
+fn directory_of(file: &Path) -> PathBuf {
+    file.parent().map(Path::to_owned).unwrap_or_default()
+}
+
+/// Returns the indexes of the files that are alternatives to each other.
+fn alternatives(files: &[ManifestFile]) -> HashSet<usize> {
+    let mut first_file: HashMap<Identity<'_>, usize> = HashMap::new();
+    let mut alternatives = HashSet::new();
+    for (index, file) in files.iter().enumerate() {
+        let mut shared = 0;
+        let mut with_same_workload = Vec::new();
+        for document in &file.documents {
+            let Some(identity) = Identity::of(document, "") else { continue };
+            let first = *first_file.entry(identity).or_insert(index);
+            shared += usize::from(first != index);
+            if first != index && workload::is_workload(document) {
+                with_same_workload.push(first);
+            }
+        }
+        if shared >= MIN_SHARED_BY_ALTERNATIVES && !with_same_workload.is_empty() {
+            alternatives.insert(index);
+            alternatives.extend(with_same_workload);
+        }
+    }
+    alternatives
+}

@@ -1,0 +1,72 @@
+//! Runs Helm or kustomize, with limits on time and output.
+
+use std::io;
+use std::process::Stdio;
+use std::time::Duration;
+
+use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::process::Command;
+
+use crate::target::{Skipped, Target};
+
+/// The time that a program has for one chart or kustomization.
+const TIMEOUT: Duration = Duration::from_secs(120);
+/// The maximum size of a program's output.
+const MAX_OUTPUT_BYTES: usize = 64 << 20;
+
+/// What became of a chart or a kustomization.
+pub enum Rendered {
+    /// It was rendered, or has an error of its own.
+    Target(Target),
+    /// It cannot be rendered here.
+    Skipped(Skipped),
+    /// The program that renders it is not installed.
+    NotInstalled(Skipped),
+    /// It is not meant to be deployed.
+    Nothing,
+}
+
+/// How a program ended.
+pub enum Outcome {
+    /// It succeeded, with this standard output.
+    Succeeded(String),
+    /// It failed, with this error output.
+    Failed(String),
+    /// It is not on the `PATH`.
+    NotInstalled,
+    /// It did not get to a result, for this reason.
+    Aborted(String),
+}
+
+/// Runs a program to its end. Dropping the future kills it.
+pub async fn run(mut command: Command) -> Outcome {
+    let program = command.as_std().get_program().to_string_lossy().into_owned();
+    command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
+    let mut child = match command.spawn() {
+        Ok(child) => child,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Outcome::NotInstalled,
+        Err(error) => return Outcome::Aborted(format!("{program} cannot be started: {error}")),
+    };
+    let (stdout, stderr) = (child.stdout.take(), child.stderr.take());
+    let finished = async { tokio::try_join!(read(stdout), read(stderr), child.wait()) };
+    match tokio::time::timeout(TIMEOUT, finished).await {
+        Ok(Ok((output, _, status))) if status.success() => Outcome::Succeeded(output),
+        Ok(Ok((_, errors, status))) if status.code().is_some() && !errors.trim().is_empty() => {
+            Outcome::Failed(errors.trim().to_owned())
+        }
+        Ok(Ok((_, _, status))) => Outcome::Aborted(format!("{program} ended with {status}")),
+        Ok(Err(error)) => Outcome::Aborted(format!("reading the output of {program}: {error}")),
+        Err(_) => Outcome::Aborted(format!("{program} did not finish within {} seconds", TIMEOUT.as_secs())),
+    }
+}
+
+async fn read(pipe: Option<impl AsyncRead + Unpin>) -> io::Result<String> {
+    let mut bytes = Vec::new();
+    if let Some(pipe) = pipe {
+        pipe.take(MAX_OUTPUT_BYTES as u64 + 1).read_to_end(&mut bytes).await?;
+    }
+    if bytes.len() > MAX_OUTPUT_BYTES {
+        return Err(io::Error::other(format!("it is larger than {} MiB", MAX_OUTPUT_BYTES >> 20)));
+    }
+    Ok(String::from_utf8_lossy(&bytes).into_owned())
+}

@@ -1,0 +1,55 @@
+//! The input and the result of [`discover`](super::discover).
+
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use crate::target::{DEFAULT_NAMESPACE, Skipped, Target};
+
+/// Where to look for manifests, and how to render them.
+#[derive(Debug, Clone, Default)]
+pub struct Request {
+    /// Files, directories and packaged charts. `-` is standard input.
+    pub paths: Vec<PathBuf>,
+    /// The namespace of objects that name none, and of Helm releases.
+    pub namespace: Option<String>,
+    /// The options for every chart.
+    pub helm: HelmOptions,
+    /// The values of `${VAR}` placeholders.
+    pub variables: BTreeMap<String, String>,
+    /// What to leave out of directories, as patterns in the syntax of `.gitignore`.
+    pub exclude: Vec<String>,
+}
+
+/// The options that are passed to `helm template`.
+#[derive(Debug, Clone, Default)]
+pub struct HelmOptions {
+    /// Values files, for `--values`.
+    pub values: Vec<PathBuf>,
+    /// Single values, for `--set`.
+    pub set: Vec<String>,
+    /// The release name; `test` by default.
+    pub release: Option<String>,
+    /// The Kubernetes version that charts see; by default, the one that Squall's apiserver reports.
+    pub kube_version: Option<String>,
+    /// The API versions that charts see in addition to those that Squall serves.
+    pub api_versions: Vec<String>,
+}
+
+/// What was found.
+#[derive(Debug, Default)]
+pub struct Discovery {
+    /// What can be tested, sorted by name.
+    pub targets: Vec<Target>,
+    /// What may contain workloads and cannot be tested.
+    pub skipped: Vec<Skipped>,
+    /// The number of YAML and JSON files that are not manifests.
+    pub other_files: usize,
+}
+
+impl Request {
+    /// Returns the namespace of objects that name none.
+    #[must_use]
+    pub fn default_namespace(&self) -> &str {
+        self.namespace.as_deref().filter(|name| !name.is_empty()).unwrap_or(DEFAULT_NAMESPACE)
+    }
+}

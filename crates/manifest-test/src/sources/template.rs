@@ -1,0 +1,126 @@
+//! Reads Go and Jinja templates without rendering them, to find the lines of the objects in them.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+use squall_api::manifest;
+use squall_api::place::Place;
+
+/// Stands for the output of a directive while a template is being converted.
+const OUTPUT: char = '\u{1}';
+/// The words that begin a directive without output.
+const CONTROL_WORDS: [&str; 6] = ["if", "else", "end", "range", "with", "define"];
+
+/// The maximum number of times that a template is parsed.
+const MAX_ATTEMPTS: usize = 20;
+
+/// An object in a template.
+pub struct Outline {
+    /// The object's kind; `x` if the template computes it.
+    pub kind: String,
+    /// The object's name, with `x` for each computed part.
+    pub name: String,
+    /// The object's position. It knows the lines of fields only if the template is close enough to YAML.
+    pub place: Place,
+}
+
+/// Returns the objects in a template, in order.
+pub fn outlines(template: &str) -> Vec<Outline> {
+    let text = without_directives(template);
+    let documents = parse_approximately(&text);
+    let mut outlines = BTreeMap::new();
+    for (line, text) in (1_u64..).zip(text.lines()) {
+        if let Some(kind) = top_level_value(text, "kind") {
+            outlines.insert(line, Outline { kind: kind.to_owned(), name: String::new(), place: place_at(line) });
+        }
+    }
+    for (json, place) in documents {
+        if let Some(kind) = json["kind"].as_str() {
+            let name = manifest::meta(&json, "name").to_owned();
+            outlines.insert(place.line("/kind"), Outline { kind: kind.to_owned(), name, place });
+        }
+    }
+    outlines.into_values().collect()
+}
+
+/// Parses a converted template. Lines that the parser rejects, such as the second branch of a condition, are left out.
+fn parse_approximately(text: &str) -> Vec<(Value, Place)> {
+    let mut lines: Vec<&str> = text.lines().collect();
+    let mut parsed = Vec::new();
+    for _ in 0..MAX_ATTEMPTS {
+        let (documents, errors) = manifest::placed_leniently(&lines.join("\n"));
+        parsed = documents;
+        let mut has_changed = false;
+        for error in errors {
+            let index = usize::try_from(error.line.saturating_sub(1)).unwrap_or(usize::MAX);
+            if let Some(line) = lines.get_mut(index) {
+                has_changed |= !std::mem::take(line).is_empty();
+            }
+        }
+        if !has_changed {
+            break;
+        }
+    }
+    parsed
+}
+
+/// Returns the value of a line such as `kind: Deployment` that is not indented.
+pub fn top_level_value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
+    let value = line.strip_prefix(key)?.strip_prefix(':')?.split_whitespace().next()?;
+    Some(value.trim_matches(['"', '\'']))
+}
+
+/// Returns a place whose fields are all on one line.
+pub fn place_at(line: u64) -> Place {
+    let text = "\n".repeat(usize::try_from(line.saturating_sub(1)).unwrap_or(0)) + "kind: Any";
+    manifest::placed(&text).unwrap_or_default().pop().map(|(_, place)| place).unwrap_or_default()
+}
+
+/// Converts a template to something close to YAML that has the same lines. The output of a directive becomes `x`.
+pub fn without_directives(template: &str) -> String {
+    let mut marked = String::new();
+    let mut rest = template;
+    while let Some((before, directive)) = rest.split_once("{{") {
+        let start = directive.trim_start_matches(['-', ' ']);
+        // A comment may contain `}}`.
+        let comment_length = if start.starts_with("/*") { directive.find("*/").unwrap_or(directive.len()) } else { 0 };
+        let end = directive[comment_length..].find("}}").map_or(directive.len(), |end| comment_length + end);
+        let inner = &directive[..end];
+        let is_control = start.split([' ', '}', '-', '\n']).next().is_some_and(|word| CONTROL_WORDS.contains(&word));
+        marked.push_str(before);
+        // The output of `nindent` is on lines of its own.
+        if !is_control && comment_length == 0 && !inner.contains("nindent") {
+            marked.push(OUTPUT);
+        }
+        marked.extend(inner.matches('\n'));
+        rest = directive.get(end + 2..).unwrap_or_default();
+    }
+    marked.push_str(rest);
+    let convert = |line: &str| {
+        let content = line.trim_matches(|c: char| c == OUTPUT || c.is_whitespace());
+        let is_directive = content.is_empty() || content.starts_with("{%");
+        if is_directive { "\n".to_owned() } else { line.replace(OUTPUT, "x") + "\n" }
+    };
+    marked.lines().map(convert).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn objects_have_the_lines_of_the_template() {
+        for (template, expected) in [
+            ("{{- if .on }}\nkind: A\nmetadata:\n  name: {{ .name }}\nspec:\n  a: b\n{{- end }}\n", vec![5]),
+            ("{{/* a\n}} b */}}\nkind: A\nlabels: {{- include \"a\" . | nindent 2 }}\n  a: b\nspec: {}\n", vec![6]),
+            ("{% if a %}\nkind: A\nspec: {}\n{% endif %}\n", vec![3]),
+            ("apiVersion: v1\nkind: A\na: b: {{ c }}\nspec: {}\n---\nkind: B\nspec: {}\n", vec![4, 7]),
+            // This one is too far from YAML, so its fields are on the line of its kind.
+            (&format!("apiVersion: v1\nkind: A\n{}spec: {{}}\n", "a: b: c\n".repeat(MAX_ATTEMPTS)), vec![2]),
+            ("{{ include \"all\" . }} {{ unclosed", vec![]),
+        ] {
+            let lines: Vec<u64> = outlines(template).iter().map(|outline| outline.place.line("/spec")).collect();
+            assert_eq!(lines, expected, "{template}");
+        }
+    }
+}

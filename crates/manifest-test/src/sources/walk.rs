@@ -1,0 +1,246 @@
+//! Lists the charts, kustomizations and other YAML and JSON files below the named paths. It reads no manifest.
+
+use std::collections::{HashSet, VecDeque};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::rc::Rc;
+
+use anyhow::{Context, bail, ensure};
+use ignore::gitignore::Gitignore;
+
+use super::ignores::{Exclusions, gitignore_in, ignores_above, is_ignored};
+use super::request::Request;
+use super::{download, helm, kustomize, paths};
+use crate::target::Skipped;
+
+/// The maximum number of files and directories that are looked at.
+const MAX_ENTRIES: usize = 1_000_000;
+/// The maximum number of YAML and JSON files.
+const MAX_FILES: usize = 50_000;
+/// Directories that are only walked if they are named.
+const NEVER_WALKED: [&str; 3] = [".git", ".squall", "node_modules"];
+/// The directories that belong to a chart at the root of a repository.
+const CHART_DIRECTORIES: [&str; 6] = ["templates", "charts", "crds", "ci", "files", "tests"];
+/// The path that stands for standard input.
+pub const STDIN: &str = "-";
+
+/// A file or directory.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    /// The normalized path, as the user would write it.
+    pub path: PathBuf,
+    /// The absolute path without symbolic links, which identifies the entry.
+    pub real: PathBuf,
+    /// Whether the user named it, as opposed to a directory above it.
+    pub is_named: bool,
+}
+
+/// The result of a walk.
+#[derive(Debug, Default)]
+pub struct Found {
+    /// The directories and archives of charts.
+    pub charts: Vec<Entry>,
+    /// The directories of kustomizations.
+    pub kustomizations: Vec<Entry>,
+    /// The files that may be manifests. Named files come first, in the user's order.
+    pub files: Vec<Entry>,
+    /// The named directories that are neither charts nor kustomizations.
+    pub plain_directories: Vec<PathBuf>,
+    /// What could not be listed.
+    pub skipped: Vec<Skipped>,
+}
+
+/// Walks the paths of a request.
+pub fn walk(request: &Request) -> anyhow::Result<Found> {
+    let mut walker = Walker::default();
+    let mut roots = Vec::new();
+    for path in &request.paths {
+        roots.extend(walker.add_named(path)?);
+    }
+    walker.named_directories = roots.iter().map(|root| root.real.clone()).collect();
+    for root in roots {
+        if !helm::is_chart(&root.path) && kustomize::file_in(&root.path).is_none() {
+            walker.found.plain_directories.push(root.path.clone());
+        }
+        walker.walk_root(&root, &Exclusions::new(&request.exclude, &root.real)?)?;
+    }
+    Ok(walker.found)
+}
+
+#[derive(Default)]
+struct Walker {
+    found: Found,
+    named_directories: HashSet<PathBuf>,
+    /// The real paths of the files and directories that were visited.
+    visited: HashSet<PathBuf>,
+    entries: usize,
+}
+
+/// An entry that is still to be visited, with the `.gitignore` files above it.
+struct Pending {
+    entry: Entry,
+    /// The absolute path by which the entry was reached. Patterns are matched against it.
+    absolute: PathBuf,
+    /// `None` if `.gitignore` files are disregarded.
+    ignores: Option<Vec<Rc<Gitignore>>>,
+}
+
+impl Walker {
+    /// Records a named file, or returns a directory to walk.
+    fn add_named(&mut self, path: &Path) -> anyhow::Result<Option<Entry>> {
+        if path.to_str().is_some_and(|text| text == STDIN || download::is_url(text)) {
+            self.add_file(Entry { path: path.to_owned(), real: path.to_owned(), is_named: true });
+            return Ok(None);
+        }
+        let metadata = match fs::metadata(path) {
+            Ok(metadata) => metadata,
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => bail!("the path {path:?} does not exist"),
+            Err(error) => return Err(error).with_context(|| format!("reading {}", path.display())),
+        };
+        // The file that defines a chart or a kustomization stands for its directory.
+        let parent = paths::normalize(path.parent().unwrap_or(path));
+        let name = path.file_name().unwrap_or_default();
+        let defines_directory =
+            name == helm::CHART_FILE || kustomize::file_in(&parent).is_some_and(|file| file.file_name() == Some(name));
+        let path = if defines_directory && metadata.is_file() { parent } else { paths::normalize(path) };
+        // A pipe such as `/dev/fd/63` has no real path.
+        let entry = Entry { real: path.canonicalize().unwrap_or_else(|_| path.clone()), path, is_named: true };
+        if entry.path.is_dir() {
+            return Ok(Some(entry));
+        }
+        if !helm::is_archive(&entry.path) {
+            self.add_file(entry);
+        } else if self.visited.insert(entry.real.clone()) {
+            self.found.charts.push(entry);
+        }
+        Ok(None)
+    }
+
+    fn add_file(&mut self, file: Entry) {
+        if self.visited.insert(file.real.clone()) {
+            self.found.files.push(file);
+        }
+    }
+
+    fn count(&self) -> usize {
+        self.found.files.len() + self.found.charts.len() + self.found.kustomizations.len()
+    }
+
+    fn walk_root(&mut self, root: &Entry, exclusions: &Exclusions) -> anyhow::Result<()> {
+        if self.visited.contains(&root.real) {
+            return Ok(());
+        }
+        let start = |ignores| Pending { entry: root.clone(), absolute: root.real.clone(), ignores };
+        let count_before = self.count();
+        let skipped_before = self.found.skipped.len();
+        let directories = self.walk_tree(start(Some(ignores_above(&root.real))), exclusions)?;
+        // A directory of generated manifests is often ignored by a pattern such as `build/*`. The user asked for it.
+        if self.count() == count_before && !root.real.join(".git").exists() {
+            for directory in &directories {
+                self.visited.remove(directory);
+            }
+            self.found.skipped.truncate(skipped_before);
+            self.walk_tree(start(None), exclusions)?;
+        }
+        Ok(())
+    }
+
+    /// Walks depth first and returns the directories that it visited. Symbolic links come last, so that a file is known
+    /// by its own path if that is in the tree.
+    fn walk_tree(&mut self, root: Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<PathBuf>> {
+        let mut directories = Vec::new();
+        let mut queue = VecDeque::from([root]);
+        while let Some(pending) = queue.pop_front() {
+            if !pending.entry.real.is_dir() {
+                self.add_file(pending.entry);
+                ensure!(
+                    self.found.files.len() <= MAX_FILES,
+                    "found more than {MAX_FILES} YAML and JSON files: name a subdirectory, or exclude some"
+                );
+            } else if self.visited.insert(pending.entry.real.clone()) {
+                directories.push(pending.entry.real.clone());
+                let (links, others): (Vec<_>, Vec<_>) =
+                    self.visit(&pending, exclusions)?.into_iter().partition(|child| child.entry.path.is_symlink());
+                others.into_iter().rev().for_each(|child| queue.push_front(child));
+                queue.extend(links);
+            }
+        }
+        Ok(directories)
+    }
+
+    /// Records what a directory is, and returns the entries in it that are to be visited.
+    fn visit(&mut self, pending: &Pending, exclusions: &Exclusions) -> anyhow::Result<Vec<Pending>> {
+        let is_named = self.named_directories.contains(&pending.entry.real);
+        let directory = Entry { is_named, ..pending.entry.clone() };
+        let kustomization = kustomize::file_in(&directory.path);
+        if kustomization.is_some() {
+            self.found.kustomizations.push(directory.clone());
+        }
+        let is_chart = helm::is_chart(&directory.path);
+        if is_chart {
+            self.found.charts.push(directory.clone());
+            if !is_repository_root(&directory.path) {
+                return Ok(Vec::new());
+            }
+        }
+        let mut ignores = pending.ignores.clone();
+        if let Some(ignores) = &mut ignores {
+            ignores.extend(gitignore_in(&pending.absolute));
+        }
+        let mut children = Vec::new();
+        for child in self.list(&directory.path)? {
+            let name = child.file_name();
+            let path = paths::normalize(&child.path());
+            let is_directory = path.is_dir();
+            let is_wanted = if is_directory {
+                let is_one_of = |names: &[&str]| names.iter().any(|other| name == *other);
+                !(is_one_of(&NEVER_WALKED) || is_chart && is_one_of(&CHART_DIRECTORIES))
+            } else {
+                // Reading a pipe or a device could block forever.
+                !is_chart && has_manifest_extension(&path) && path.is_file() && kustomization.as_ref() != Some(&path)
+            };
+            let absolute = pending.absolute.join(&name);
+            if !is_wanted
+                || ignores.as_ref().is_some_and(|ignores| is_ignored(ignores, &absolute))
+                || exclusions.matches(&absolute)
+            {
+                continue;
+            }
+            let real = if path.is_symlink() { path.canonicalize().ok() } else { Some(directory.real.join(&name)) };
+            let Some(real) = real.filter(|real| !directory.real.starts_with(real)) else { continue };
+            let ignores = if is_directory { ignores.clone() } else { None };
+            children.push(Pending { entry: Entry { path, real, is_named: false }, absolute, ignores });
+        }
+        Ok(children)
+    }
+
+    /// Returns the entries of a directory, sorted by name.
+    fn list(&mut self, directory: &Path) -> anyhow::Result<Vec<fs::DirEntry>> {
+        let mut entries: Vec<fs::DirEntry> = match fs::read_dir(directory) {
+            Ok(entries) => entries.flatten().take(MAX_ENTRIES + 1).collect(),
+            Err(error) => {
+                self.found.skipped.push(Skipped {
+                    what: format!("directory {}", directory.display()),
+                    location: paths::first_line(directory),
+                    reason: format!("it cannot be listed: {error}"),
+                });
+                Vec::new()
+            }
+        };
+        self.entries += entries.len();
+        ensure!(
+            self.entries <= MAX_ENTRIES,
+            "found more than {MAX_ENTRIES} files and directories: name a subdirectory, or exclude some"
+        );
+        entries.sort_by_cached_key(fs::DirEntry::file_name);
+        Ok(entries)
+    }
+}
+
+fn has_manifest_extension(path: &Path) -> bool {
+    path.extension().is_some_and(|extension| ["yaml", "yml", "json"].iter().any(|known| extension == *known))
+}
+
+fn is_repository_root(directory: &Path) -> bool {
+    directory == Path::new(".") || [".git", ".github"].iter().any(|name| directory.join(name).exists())
+}

@@ -1,0 +1,44 @@
+//! Which objects run pods.
+
+use serde_json::Value;
+
+use crate::target::Document;
+
+/// The kinds that run pods, with the well-known custom ones.
+const KINDS: [&str; 10] = [
+    "Deployment",
+    "StatefulSet",
+    "DaemonSet",
+    "ReplicaSet",
+    "ReplicationController",
+    "Job",
+    "CronJob",
+    "Pod",
+    "Rollout",
+    "DeploymentConfig",
+];
+
+/// Returns whether objects of a kind run pods.
+pub fn is_workload_kind(kind: &str) -> bool {
+    KINDS.contains(&kind)
+}
+
+/// Returns whether an object runs pods.
+pub fn is_workload(document: &Document) -> bool {
+    is_workload_kind(document.kind())
+}
+
+/// Returns the pod template of a workload; for a Pod, the object itself.
+pub fn pod_template(document: &Document) -> Option<&Value> {
+    match document.kind() {
+        "Pod" => Some(&document.json),
+        "CronJob" => document.json.pointer("/spec/jobTemplate/spec/template"),
+        kind if is_workload_kind(kind) => document.json.pointer("/spec/template"),
+        _ => None,
+    }
+}
+
+/// Returns the items of the list at a JSON pointer; none if there is no such list.
+pub fn items<'a>(value: &'a Value, pointer: &str) -> &'a [Value] {
+    value.pointer(pointer).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+}
