@@ -2,7 +2,7 @@
 //!
 //! A `scenario` lists what users do, which `faults` occur when, and what is expected. The `stage` runs it on its own
 //! cluster; the referee judges it; `report` formats the result. `random` draws scenarios, `demo` is a rollout under
-//! load with both leaders killed, `rehearsal` tests the manifests that somebody is about to deploy, `soak` tests the store for any length of time. `explore` tries each
+//! load with both leaders killed, `soak` tests the store for any length of time. `explore` tries each
 //! crash point of a controller. `tap` breaks single requests, `objects` follows those of every kind, and `help` writes the examples of
 //! commands.
 
@@ -13,7 +13,6 @@ pub mod faults;
 pub mod help;
 pub mod objects;
 pub mod random;
-pub mod rehearsal;
 pub mod report;
 pub mod scenario;
 pub mod soak;

@@ -125,6 +125,31 @@ pub struct StepRecord {
     /// Why a step did not succeed that may fail.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<String>,
+    /// What kept the condition of an `await` step from holding.
+    #[serde(skip)]
+    pub obstacle: Option<Obstacle>,
+}
+
+/// Why a condition did not hold when its step ended.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Obstacle {
+    /// The last state that was seen.
+    pub state: String,
+    /// What `squall why` said about the objects of the condition.
+    pub diagnosis: Vec<String>,
+    /// What made the step give up early; `None` if it waited until its timeout.
+    pub blocker: Option<Blocker>,
+}
+
+/// Why waiting will not finish a rollout.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Blocker {
+    /// The apiserver rejects its pods, for example because of a quota.
+    PodsRejected,
+    /// No node fits one of its pods.
+    Unschedulable,
+    /// A container cannot be started, or exits again and again.
+    ContainerFails,
 }
 
 /// An expectation of a scenario.

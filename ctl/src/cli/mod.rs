@@ -8,6 +8,7 @@ mod create;
 mod data;
 #[cfg(test)]
 mod earlier;
+mod explore;
 mod fault;
 mod help;
 mod hints;
@@ -49,6 +50,7 @@ pub use data::{
     CreateConfigMapArgs, CreateRegistrySecretArgs, CreateSecretArgs, CreateSecretCommand, CreateTlsSecretArgs,
     EntryArgs,
 };
+pub use explore::{EnvtestArgs, ExploreArgs};
 pub use fault::{ByHand, FaultCommand, FaultFlags, FaultListArgs, HealArgs};
 pub use help::command;
 pub use hints::hinted;
@@ -63,7 +65,7 @@ pub use rollout::{
     RolloutUndoArgs,
 };
 pub use set::{SetArgs, SetCommand, SetEnvArgs, SetResourcesArgs};
-pub use test::{EnvtestArgs, ExploreArgs, FailOn, TestArgs, TestOutput};
+pub use test::{FailOn, TestArgs, TestOutput};
 pub use top::{TopCommand, TopNodeArgs, TopPodArgs, Used};
 pub use ui::{UiArgs, WatchArgs};
 pub use write::{
@@ -121,16 +123,18 @@ pub enum Command {
     Demo(LabArgs),
     /// Test manifests: what would users have seen in a rollout, a drain, a failover?
     #[command(after_help = examples_below(
-        "Deploys the manifests to clusters of its own, sends requests to their services, and plays what may happen. Then it \
-         tries what mends it. Exit code 0: users see no error; 1: they do; 4: the machine was too busy to say.",
+        "Finds the manifests, deploys them to test clusters, sends requests to their Services, and runs the checks. Then it \
+         verifies the fixes that it proposes. Exit code 0: no error; 1: errors; 2: wrong usage; 4: no verdict, because no \
+         workload was tested or this machine could not run the test.",
         &[
-            "test ./k8s",
+            "test .                                   everything in this repository",
+"test --init                              write a project file",
             "test web.yaml --only rollout,drain",
             "test ./chart --set image.tag=v2 --report out.html",
-            "test ./k8s --explain drain               what that question does",
+            "test ./k8s --explain drain               what that check does",
         ],
     ))]
-    Test(TestArgs),
+    Test(Box<TestArgs>),
     /// Try each write of a controller as a crash point, and each view as stale
     #[command(after_help = examples_below(
         "The controller is any program that reads KUBECONFIG. It runs without faults first, and then once for each plan, on \

@@ -1,85 +1,117 @@
-//! The flags of what tests the work of users: `test`, `explore` and `envtest`.
+//! The flags of `test`.
 
 use std::path::PathBuf;
-use std::time::Duration;
 
 use clap::{Args, ValueEnum};
-use squall_api::duration;
-use squall_cluster::Part;
-use squall_lab::explore::{Plan, Shard};
+use squall_cluster::ProcessImages;
+use squall_manifest_test::Check;
 
-use super::lab::StatusOutput;
+const INPUT: &str = "Rendering";
+const OUTPUT: &str = "Results";
+const PROGRAMS: &str = "Real programs";
 
 /// Flags of a test of manifests.
 #[derive(Debug, Args)]
 pub struct TestArgs {
-    /// Files and folders with manifests, a kustomize folder, a helm chart, or - for standard input
+    /// Files, or directories with manifests, charts and kustomizations; - for standard input [default: the targets of squall.yaml]
     #[arg(value_name = "PATH")]
     pub paths: Vec<PathBuf>,
-    /// Files and folders, as for "apply"
+    /// Files and directories, as for "apply"
     #[arg(short, long, value_name = "PATH", value_delimiter = ',')]
     pub filename: Vec<PathBuf>,
-    /// Ask only these questions, like rollout,drain
-    #[arg(long, value_name = "QUESTION", value_delimiter = ',')]
-    pub only: Vec<String>,
-    /// Do not ask these questions
-    #[arg(long, value_name = "QUESTION", value_delimiter = ',')]
-    pub skip: Vec<String>,
-    /// Explain a question and print its scenario; without a name, list all; "assumptions" lists what is assumed
-    #[arg(long, value_name = "QUESTION", num_args = 0..=1, default_missing_value = "")]
+    /// Leave out the paths that match this pattern, as in .gitignore
+    #[arg(long, value_name = "PATTERN")]
+    pub exclude: Vec<String>,
+    /// Run only these checks, like rollout,drain
+    #[arg(long, value_name = "CHECK", value_delimiter = ',')]
+    pub only: Vec<Check>,
+    /// Do not run these checks
+    #[arg(long, value_name = "CHECK", value_delimiter = ',')]
+    pub skip: Vec<Check>,
+    /// Explain a check and print its scenario; without a name, list the checks; "assumptions" lists what is assumed
+    #[arg(long, value_name = "CHECK", num_args = 0..=1, default_missing_value = "")]
     pub explain: Option<String>,
-    /// Write the scenario of each question into this folder, with the files that it uses, and run nothing
-    #[arg(long, value_name = "DIR")]
-    pub keep: Option<PathBuf>,
-    /// Number of clusters side by side [default: two for each processor, at most 8]
+    /// Write the scenario of each check and its files into this directory, and run nothing
+    #[arg(long, alias = "keep", value_name = "DIR")]
+    pub export: Option<PathBuf>,
+    /// Write a project file, squall.yaml, for what is found, and run nothing
+    #[arg(long, conflicts_with_all = ["explain", "export"])]
+    pub init: bool,
+    /// Number of clusters side by side [default: two for each CPU, at most 8]
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=16))]
     pub clusters: Option<u8>,
-    /// Values file for a helm chart
-    #[arg(long, value_name = "FILE")]
+
+    /// Namespace of Helm releases, and of objects that name none [default: default]
+    #[arg(short, long, help_heading = INPUT)]
+    pub namespace: Option<String>,
+    /// Values file for Helm charts
+    #[arg(long, value_name = "FILE", help_heading = INPUT)]
     pub values: Vec<PathBuf>,
-    /// Value for a helm chart, like image.tag=v2
-    #[arg(long = "set", value_name = "KEY=VALUE")]
+    /// Value for Helm charts, like image.tag=v2
+    #[arg(long, value_name = "KEY=VALUE", help_heading = INPUT)]
     pub set: Vec<String>,
+    /// Release name for Helm charts [default: test]
+    #[arg(long, value_name = "NAME", help_heading = INPUT)]
+    pub release: Option<String>,
+    /// Kubernetes version of your cluster, like 1.31: charts see it, and fixes use only what it has
+    #[arg(long, value_name = "VERSION", help_heading = INPUT)]
+    pub kube_version: Option<String>,
+    /// API versions that charts see in addition to the built-in ones, like monitoring.coreos.com/v1
+    #[arg(long, value_name = "VERSION", value_delimiter = ',', help_heading = INPUT)]
+    pub api_versions: Vec<String>,
+    /// Value of a ${NAME} placeholder; without one, a value is made up
+    #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable, help_heading = INPUT)]
+    pub variables: Vec<(String, String)>,
+
+    /// How to run programs that manifests name: auto (in a sandbox), isolated (only in namespaces), plain (with all of your
+    /// rights) or off (simulate them)
+    #[arg(long, value_name = "HOW", value_enum, default_value = "auto", hide_possible_values = true, help_heading = PROGRAMS)]
+    pub process_images: ProcessImages,
+    /// Let those programs use a file or directory outside the project
+    #[arg(long, value_name = "PATH", help_heading = PROGRAMS)]
+    pub allow_path: Vec<PathBuf>,
+
     /// What makes the exit code 1
-    #[arg(long, value_enum, default_value_t = FailOn::Errors)]
+    #[arg(long, value_enum, default_value_t = FailOn::Errors, help_heading = OUTPUT)]
     pub fail_on: FailOn,
-    /// File with known findings, which do not make the exit code 1. It is written if it does not exist
-    #[arg(long, value_name = "FILE")]
+    /// File with known findings, which do not fail the test. It is written if it does not exist
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub baseline: Option<PathBuf>,
-    /// Output format on standard output
-    #[arg(short, long, value_enum)]
+    /// Format on standard output
+    #[arg(short, long, value_enum, help_heading = OUTPUT)]
     pub output: Option<TestOutput>,
     /// Write an HTML report with the timeline of each run
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub report: Option<PathBuf>,
     /// Write the result as JUnit XML
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub junit: Option<PathBuf>,
     /// Write the result as SARIF, which shows findings at their lines
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub sarif: Option<PathBuf>,
     /// Write the result as Markdown
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub markdown: Option<PathBuf>,
-    /// Write all objects into one new file, with the changes that have helped
-    #[arg(long, value_name = "FILE")]
-    pub mended: Option<PathBuf>,
+    /// Write all objects into one new file, with the verified fixes applied
+    #[arg(long, alias = "mended", value_name = "FILE", help_heading = OUTPUT)]
+    pub fixed: Option<PathBuf>,
 }
 
 /// What makes the exit code 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum FailOn {
-    /// Any error that users see, also where no field helps
+    /// Errors, advice, and any failed request
     Any,
-    /// Errors that other manifests might prevent, and objects that do not work
+    /// Errors
     Errors,
-    /// Only what one of the proposed changes mends
-    Mendable,
+    /// Only errors with a verified fix
+    #[value(alias = "mendable")]
+    Fixable,
     /// Nothing
     Never,
 }
 
-/// A form of the result.
+/// A format of the result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum TestOutput {
     Json,
@@ -88,75 +120,6 @@ pub enum TestOutput {
     Sarif,
 }
 
-/// Flags of an exploration.
-#[derive(Debug, Args)]
-pub struct ExploreArgs {
-    /// The program and its arguments, its flags after --; or a file with steps, and a program if it names none [default: explore.yaml]
-    #[arg(value_name = "PROGRAM")]
-    pub words: Vec<String>,
-    /// Explore Squall's own controllers
-    #[arg(long)]
-    pub own: bool,
-    /// Manifests: definitions and rights come before the program starts, each other file is a step [default: the definitions
-    /// in this project, and the objects of their kinds]
-    #[arg(short, long, value_name = "PATH", value_delimiter = ',')]
-    pub filename: Vec<PathBuf>,
-    /// A further step: a command like 'scale box one --replicas=5'
-    #[arg(long, value_name = "COMMAND")]
-    pub then: Vec<String>,
-    /// Give the program only the rights of this service account: NAME or NAMESPACE/NAME
-    #[arg(long, value_name = "NAME")]
-    pub service_account: Option<String>,
-    /// Parts of the cluster whose place the program takes
-    #[arg(long, value_name = "PARTS", value_enum, value_delimiter = ',')]
-    pub without: Vec<Part>,
-    /// A kind or a field that may differ between runs: Secret, Box.status.attempts
-    #[arg(long, value_name = "FIELD")]
-    pub ignore: Vec<String>,
-    /// So long without a change is rest [default: 1s]
-    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
-    pub quiet: Option<Duration>,
-    /// So long the program may do nothing though something is left to do [default: 10s]
-    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
-    pub patience: Option<Duration>,
-    /// Write explore.yaml from what the program does without faults, and play no plan
-    #[arg(long)]
-    pub new: bool,
-    /// Play only this plan, like '1 crash-after POST pods #2'
-    #[arg(long)]
-    pub plan: Vec<Plan>,
-    /// Take only these steps, like 1,3; 0 for none
-    #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
-    pub steps: Vec<usize>,
-    /// Play each plan so often
-    #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1000))]
-    pub repeat: u16,
-    /// Play so many plans at most, the most promising first
-    #[arg(long, value_name = "NUMBER")]
-    pub plans: Option<usize>,
-    /// Begin no plan after this time
-    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
-    pub time: Option<Duration>,
-    /// Play one part of the plans, like 2/4
-    #[arg(long, value_name = "PART")]
-    pub shard: Option<Shard>,
-    /// Make one report of those that shards wrote with -o json, and play nothing
-    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "words")]
-    pub merge: Vec<PathBuf>,
-    /// Number of clusters side by side [default: three for each processor, at most 16]
-    #[arg(long, value_parser = clap::value_parser!(u8).range(1..=64))]
-    pub clusters: Option<u8>,
-    /// Output format
-    #[arg(short, long, value_enum)]
-    pub output: Option<StatusOutput>,
-    /// Write the result as JUnit XML
-    #[arg(long, value_name = "FILE")]
-    pub junit: Option<PathBuf>,
-}
-
-#[derive(Debug, Args)]
-pub struct EnvtestArgs {
-    /// Folder for KUBEBUILDER_ASSETS
-    #[arg(value_name = "DIR")]
-    pub folder: PathBuf,
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or("expected NAME=VALUE")
 }

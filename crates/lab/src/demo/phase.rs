@@ -60,7 +60,8 @@ mod tests {
             Step::Ctl(step) => Some(format!("$ {}", step.typed())),
             _ => None,
         });
-        let phases = noted.map(|text| Phase::of(&Note { at: Duration::ZERO, arm: String::new(), text }));
+        let phases = noted
+            .map(|text| Phase::of(&Note { at: Duration::ZERO, arm: String::new(), text, kind: Default::default() }));
         assert_eq!(phases.collect::<Vec<_>>(), [Some(Phase::Deploying), Some(Phase::RollingOut)]);
     }
 }

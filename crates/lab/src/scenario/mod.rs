@@ -1,6 +1,6 @@
 //! Scenarios: what is done to a cluster, which faults occur when, and what is expected. They are data, not programs.
 //!
-//! `read` parses them from YAML (`form` the steps, `words` command lines, `matrix` repeated arms) and `check`s them. `step`
+//! `write` prints them, and `read` parses them from YAML (`form` the steps, `words` command lines, `matrix` repeated arms) and `check`s them. `step`
 //! has their steps, `load` the requests of clients, `condition` the conditions that they wait for (`workload` those on
 //! rollouts, Jobs and claims), `prospect` whether one can still hold, `count` expected counts, `built_in` the built-in ones.
 
@@ -17,6 +17,7 @@ mod read;
 mod step;
 pub mod words;
 mod workload;
+mod write;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -149,6 +149,9 @@ pub struct Await {
     /// The arm goes on if it does not hold in time.
     #[serde(default, skip_serializing_if = "is_false")]
     pub optional: bool,
+    /// Whether to give up on a rollout as soon as its pods are rejected, unschedulable or unable to start.
+    #[serde(default, rename = "failFast", skip_serializing_if = "is_false")]
+    pub fail_fast: bool,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
@@ -340,7 +343,7 @@ impl Step {
     /// Waits until a condition holds.
     #[must_use]
     pub fn until(condition: Condition, within: Duration) -> Self {
-        Self::Await(Await { condition, within, optional: false })
+        Self::Await(Await { condition, within, optional: false, fail_fast: false })
     }
 
     /// Waits for a fixed time.

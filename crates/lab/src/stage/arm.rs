@@ -11,17 +11,18 @@ use serde_json::{Value, json};
 use squall_checkers::traffic::Traffic;
 use squall_client::{PATIENCE, TimedOut};
 use squall_cluster::{Account, ClientCommand, ClientProcess, LOSSES};
-use squall_referee::evidence::{ArmRecord, Basis, Expected, Loaded, Problem, Requests, StepRecord};
+use squall_referee::evidence::{ArmRecord, Basis, Expected, Loaded, Obstacle, Problem, Requests, StepRecord};
 use squall_referee::history::World;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
 
+use super::blocked::{self, Blocked};
 use super::destination::{self, Found};
 use super::drain::{self, Scheduling};
 use super::faults::{self, Order};
 use super::losses::Losses;
 use super::reasons::reasons;
-use super::record::requests_of;
+use super::record::{NoteKind, requests_of};
 use super::shared::{LAG, LOOK, OutOfTime, Shared, Tolerated, Unmet, Users};
 use super::state::Stage;
 use crate::faults::Commands;
@@ -49,6 +50,8 @@ pub struct ArmStage {
     loaded: Option<(String, Duration)>,
     steps: Vec<StepRecord>,
     commands: usize,
+    /// What the current step has waited for in vain.
+    obstacle: Option<Obstacle>,
 }
 
 impl ArmStage {
@@ -63,7 +66,18 @@ impl ArmStage {
         let shared = Arc::new(Shared { stage, name, namespace, commands, slot, healed, ending });
         let (living, orders, steps) = (JoinSet::new(), BTreeMap::new(), Vec::new());
         let (drained, stopped, loaded) = (Vec::new(), None, None);
-        Self { shared, arm: Arc::new(arm), living, orders, drained, stopped, loaded, steps, commands: 0 }
+        Self {
+            shared,
+            arm: Arc::new(arm),
+            living,
+            orders,
+            drained,
+            stopped,
+            loaded,
+            steps,
+            commands: 0,
+            obstacle: None,
+        }
     }
 
     /// Runs the steps. An error in a step, or in a program of the arm, ends the arm, not the scenario.
@@ -76,14 +90,16 @@ impl ArmStage {
                 taken = self.take(step) => taken,
                 failure = shared.failed_program() => Err(anyhow!(failure)),
             };
+            let gave_up = |error: &anyhow::Error| error.is::<OutOfTime>() || error.is::<Blocked>();
             let (missed, error) = match taken {
-                Err(error) if error.is::<Tolerated>() || (step.is_optional() && error.is::<OutOfTime>()) => {
+                Err(error) if error.is::<Tolerated>() || (step.is_optional() && gave_up(&error)) => {
                     (Some(format!("{error:#}")), None)
                 }
                 taken => (None, taken.err()),
             };
             missed.iter().for_each(|missed| shared.note(format!("went on: {missed}")));
-            self.steps.push(StepRecord { text: step.to_string(), from, to: self.shared.stage.now(), missed });
+            let obstacle = self.obstacle.take();
+            self.steps.push(StepRecord { text: step.to_string(), from, to: shared.stage.now(), missed, obstacle });
             if let Some(error) = error {
                 self.stopped_by(&error);
                 break;
@@ -140,13 +156,23 @@ impl ArmStage {
         }
     }
 
-    async fn wait(&self, Await { condition, within, .. }: &Await) -> anyhow::Result<()> {
-        let Err(Unmet { seen, prospect }) = self.shared.until(condition, *within, Users::Act).await else {
-            return Ok(());
+    async fn wait(&mut self, Await { condition, within, fail_fast, .. }: &Await) -> anyhow::Result<()> {
+        let blocked = async {
+            match condition {
+                Condition::RolledOut(rollout) if *fail_fast => blocked::confirmed(&self.shared, rollout).await,
+                _ => std::future::pending().await,
+            }
         };
-        let why = reasons(&self.shared, condition).await;
-        let why: String = why.iter().map(|why| format!("\n    {why}")).collect();
+        let (reached, blocker) = tokio::select! {
+            reached = self.shared.until(condition, *within, Users::Act) => (reached, None),
+            blocker = blocked => (self.shared.check(condition), Some(blocker)),
+        };
+        let Err(Unmet { seen, prospect }) = reached else { return Ok(()) };
+        let diagnosis = reasons(&self.shared, condition).await;
+        let why: String = diagnosis.iter().map(|why| format!("\n    {why}")).collect();
+        self.obstacle = Some(Obstacle { state: seen.clone(), diagnosis, blocker });
         match prospect {
+            _ if blocker.is_some() => Err(Blocked(format!("the rollout is blocked: {seen}{why}")).into()),
             Prospect::Open => Err(late(format!("waited {within:?} for: {condition}; last seen: {seen}{why}"), *within)),
             Prospect::NeedsAChange | Prospect::None => bail!("this cannot hold any more: {condition}; {seen}{why}"),
         }
@@ -248,7 +274,8 @@ impl ArmStage {
             return Err(late(format!("{load} did not answer within {within:?}"), *within));
         };
         let Found { service, to } = found?;
-        self.shared.note(format!("{} clients send requests to {load}", load.clients));
+        let text = format!("{} clients send requests to {load}", load.clients);
+        self.shared.stage.note(&self.shared.name, NoteKind::LoadStarted, text);
         let traffic = Traffic::recorded(to, load.clients, load.pause);
         self.loaded = Some((service, self.shared.stage.now()));
         self.shared.stage.start_load(&self.shared.name, traffic);

@@ -11,8 +11,8 @@ use futures_util::future::{LocalBoxFuture, join_all};
 use squall_api::core::v1::Namespace;
 use squall_checkers::agreement::{self, Comparison};
 use squall_checkers::{Checkers, Recorder, Witness};
-use squall_client::{Api, Client, PATIENCE, wait_for};
-use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, TimingProfile, wait_until_ready};
+use squall_client::{Api, Client, PATIENCE, Reason, wait_for};
+use squall_cluster::{CLIENTS, Cluster, Lifetime, Options, ProcessImages, TimingProfile, wait_until_ready};
 use squall_referee::evidence::{ArmRecord, Checked, Lane, Problem, ProcessorTime};
 use squall_referee::history::{History, World};
 use squall_referee::invariants::{daemon_nodes, owners};
@@ -28,8 +28,6 @@ use super::state::{Audience, Stage};
 use super::{aftermath, lanes, processor};
 use crate::scenario::{Arm, Scenario};
 
-/// The namespace that always exists.
-const DEFAULT: &str = "default";
 /// The divisor of `fast` timing.
 const FAST: u32 = 10;
 
@@ -44,13 +42,24 @@ pub struct RunOptions {
     pub folder: PathBuf,
     /// Ends the arms when it is cancelled, as if their steps were done.
     pub enough: CancellationToken,
+    /// How the real programs of pods run.
+    pub process_images: ProcessImages,
+    /// The directory in which their relative paths begin; `None` for the working directory.
+    pub program_directory: Option<PathBuf>,
 }
 
 impl RunOptions {
     /// Runs a scenario to the end of its steps, in a folder.
     #[must_use]
     pub fn to_the_end(timing: TimingProfile, mutant: Option<String>, folder: PathBuf) -> Self {
-        Self { timing, mutant, folder, enough: CancellationToken::new() }
+        Self {
+            timing,
+            mutant,
+            folder,
+            enough: CancellationToken::new(),
+            process_images: ProcessImages::default(),
+            program_directory: None,
+        }
     }
 }
 
@@ -200,6 +209,8 @@ async fn start_cluster(scenario: &Scenario, run: &RunOptions) -> anyhow::Result<
         late_services: shape.late_services,
         losses: true,
         mutant: run.mutant.clone(),
+        process_images: run.process_images,
+        program_folder: run.program_directory.clone(),
         ..Options::default()
     };
     let mut cluster = Cluster::create(&run.folder.join("cluster"), options, Lifetime::Attached)?;
@@ -245,13 +256,16 @@ async fn run_arms(
     Ok(join_all(finished).await)
 }
 
-/// Creates the namespaces of all arms, except the one that always exists.
+/// Creates the namespaces of all arms, unless they exist.
 async fn create_namespaces(client: &Client, arms: &[Arm]) -> anyhow::Result<()> {
-    let names: BTreeSet<&str> = arms.iter().map(Arm::namespace).filter(|name| *name != DEFAULT).collect();
+    let names: BTreeSet<&str> = arms.iter().map(Arm::namespace).collect();
     for name in names {
         let mut namespace = Namespace::default();
         name.clone_into(&mut namespace.metadata.name);
-        Api::new(client.clone(), "").create(namespace).await.context("creating a namespace")?;
+        match Api::new(client.clone(), "").create(namespace).await {
+            Err(error) if !error.is(Reason::AlreadyExists) => return Err(error).context("creating a namespace"),
+            _ => {}
+        }
     }
     Ok(())
 }

@@ -66,6 +66,19 @@ pub struct Note {
     pub arm: String,
     /// A description for the user.
     pub text: String,
+    /// What happened, for programs.
+    #[serde(skip)]
+    pub kind: NoteKind,
+}
+
+/// The events that programs react to.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum NoteKind {
+    /// The service of the arm responds, and its load has started.
+    LoadStarted,
+    /// Anything else.
+    #[default]
+    Other,
 }
 
 /// Summarizes the requests of a load; times count from `start`. The causes of failures are not known yet.

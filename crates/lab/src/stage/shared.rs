@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use squall_checkers::traffic::Tally;
 use tokio::sync::watch;
 
+use super::record::NoteKind;
 use super::state::Stage;
 use crate::faults::{Commands, Scene};
 use crate::objects::Objects;
@@ -67,7 +68,7 @@ pub struct Shared {
 
 impl Shared {
     pub fn note(&self, text: String) {
-        self.stage.note(&self.name, text);
+        self.stage.note(&self.name, NoteKind::Other, text);
     }
 
     /// Returns the targets for the arm's faults.
@@ -100,7 +101,7 @@ impl Shared {
     }
 
     /// Checks a condition now.
-    fn check(&self, condition: &Condition) -> Result<(), Unmet> {
+    pub fn check(&self, condition: &Condition) -> Result<(), Unmet> {
         let Tally { by_version: answers, failed, .. } = self.stage.tally(&self.name);
         let (commands, gone) = (self.commands.states(), self.commands.gone());
         let (namespace, acknowledged) = (&self.namespace, self.stage.acknowledged());

@@ -14,7 +14,7 @@ use squall_cluster::{CLIENTS, Cluster};
 use squall_referee::evidence::FaultRecord;
 use tokio::sync::{Mutex as AsyncMutex, watch};
 
-use super::record::Note;
+use super::record::{Note, NoteKind};
 use super::view::{View, by_version};
 use crate::objects::Objects;
 use crate::scenario::{Arm, Condition, Scenario, Step};
@@ -106,8 +106,8 @@ impl Stage {
     }
 
     /// Records a note and passes it on.
-    pub fn note(&self, arm: &str, text: String) {
-        let note = Note { at: self.now(), arm: arm.to_owned(), text };
+    pub fn note(&self, arm: &str, kind: NoteKind, text: String) {
+        let note = Note { at: self.now(), arm: arm.to_owned(), text, kind };
         (self.audience.note)(&note);
         locked(&self.notes).push(note);
     }

@@ -22,6 +22,7 @@ pub fn nodes(names: &[&str]) -> BTreeSet<String> {
 pub fn arm(steps: &[(&str, u64, u64)]) -> ArmRecord {
     let steps = steps.iter().map(|(text, from, to)| StepRecord {
         missed: None,
+        obstacle: None,
         text: (*text).to_owned(),
         from: seconds(*from),
         to: seconds(*to),

@@ -1,0 +1,109 @@
+//! The baseline: a file of known findings, which do not fail a test.
+//!
+//! Format 2 has a header, and then a line for each finding with its rule, its subject and its cause, separated by tabs.
+//! Format 1 has no header, and a line `WORKLOAD: CHECK`, `WORKLOAD: never works` or an error message for each finding.
+
+use std::collections::BTreeSet;
+
+use crate::engine::Outcome;
+use crate::finding::{Finding, Status};
+use crate::model::Model;
+use crate::report::visible;
+use crate::repository::Repository;
+use crate::rule::Rule;
+
+/// The first line of a baseline, up to its version.
+const HEADER: &str = "# squall test baseline, format ";
+const VERSION: &str = "2";
+
+/// Known findings.
+#[derive(Debug)]
+pub struct Baseline {
+    lines: BTreeSet<String>,
+    is_format_1: bool,
+}
+
+impl Baseline {
+    /// Parses a baseline of any format.
+    ///
+    /// # Errors
+    /// If a later release wrote it.
+    pub fn parse(text: &str) -> Result<Self, String> {
+        let version = text.lines().find_map(|line| line.trim().strip_prefix(HEADER));
+        if let Some(version) = version.filter(|version| *version != VERSION) {
+            return Err(format!(
+                "the baseline has format {version}, and this release reads up to {VERSION}; update Squall"
+            ));
+        }
+        let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
+        Ok(Self { lines: lines.map(str::to_owned).collect(), is_format_1: version.is_none() })
+    }
+
+    /// Returns a baseline of every finding that fails a test.
+    #[must_use]
+    pub fn of(outcome: &Outcome, repository: &Repository) -> Self {
+        let lines = outcome.targets.iter().flat_map(|target| {
+            target
+                .findings
+                .iter()
+                .filter(|finding| finding.fails())
+                .map(|finding| identity(&target.model, finding, repository))
+        });
+        Self { lines: lines.collect(), is_format_1: false }
+    }
+
+    /// Returns the number of findings.
+    #[must_use]
+    pub fn count(&self) -> usize {
+        self.lines.len()
+    }
+
+    /// Returns the text of the file.
+    #[must_use]
+    pub fn to_text(&self) -> String {
+        self.lines.iter().fold(format!("{HEADER}{VERSION}\n"), |text, line| text + line + "\n")
+    }
+
+    /// Marks the findings that it has as known.
+    pub fn apply(&self, outcome: &mut Outcome, repository: &Repository) {
+        for target in &mut outcome.targets {
+            for finding in target.findings.iter_mut().filter(|finding| finding.fails()) {
+                let is_known = match self.is_format_1 {
+                    true => format_1_lines(&target.model, finding).iter().any(|line| self.lines.contains(line)),
+                    false => self.lines.contains(&identity(&target.model, finding, repository)),
+                };
+                if is_known {
+                    finding.status = Status::Known;
+                }
+            }
+        }
+    }
+}
+
+/// Returns the line of a finding. It has no counts and no line numbers, which change from run to run.
+#[must_use]
+pub fn identity(model: &Model, finding: &Finding, repository: &Repository) -> String {
+    let subject = match finding.workload.map(|index| &model.workloads[index].object) {
+        Some(object) => {
+            format!(
+                "{}: {} {}/{}",
+                repository.relative(&model.target.name),
+                object.kind_name(),
+                object.namespace,
+                object.name
+            )
+        }
+        None => format!("{}: {}", repository.relative(&finding.location.file), finding.object),
+    };
+    [finding.rule.id(), &subject, &finding.cause].map(|field| visible(field.trim())).join("\t").trim().to_owned()
+}
+
+/// Returns the lines of format 1 that stand for a finding.
+fn format_1_lines(model: &Model, finding: &Finding) -> Vec<String> {
+    let Some(title) = finding.workload.map(|index| &model.workloads[index].title) else {
+        return vec![finding.message.clone(), format!("{}: {}", finding.object, finding.message)];
+    };
+    let never_works =
+        matches!(finding.rule, Rule::NeverWorks | Rule::Selector | Rule::TargetPort).then_some("never works");
+    finding.checks.iter().map(|check| check.name()).chain(never_works).map(|what| format!("{title}: {what}")).collect()
+}

@@ -1,0 +1,107 @@
+//! A change to the documents of a target.
+
+use serde_json::{Map, Value};
+
+use crate::target::Document;
+
+/// A change to the manifests.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Change {
+    /// Sets a field, and creates the objects around it. A pointer that ends in `/-` appends to a list.
+    Set {
+        /// The index of the document.
+        document: usize,
+        /// The JSON pointer of the field.
+        pointer: String,
+        /// The value.
+        value: Value,
+    },
+    /// Removes a field.
+    Remove {
+        /// The index of the document.
+        document: usize,
+        /// The JSON pointer of the field.
+        pointer: String,
+    },
+    /// Adds an object.
+    Add(Value),
+}
+
+impl Change {
+    /// Applies the change. Existing documents keep their indexes.
+    pub fn apply(&self, documents: &mut Vec<Document>) {
+        match self {
+            Self::Add(json) => documents.push(Document { json: json.clone(), ..Document::default() }),
+            Self::Set { document, pointer, value } => {
+                if let Some(field) =
+                    documents.get_mut(*document).and_then(|document| entry(&mut document.json, pointer))
+                {
+                    field.clone_from(value);
+                }
+            }
+            Self::Remove { document, pointer } => {
+                let Some((parent, name)) = pointer.rsplit_once('/') else { return };
+                let parent = documents.get_mut(*document).and_then(|document| document.json.pointer_mut(parent));
+                if let Some(fields) = parent.and_then(Value::as_object_mut) {
+                    fields.remove(&unescape(name));
+                }
+            }
+        }
+    }
+}
+
+/// Returns a field name as a part of a JSON pointer.
+#[must_use]
+pub fn escape(name: &str) -> String {
+    name.replace('~', "~0").replace('/', "~1")
+}
+
+/// Returns the field name that a part of a JSON pointer stands for.
+#[must_use]
+pub fn unescape(part: &str) -> String {
+    part.replace("~1", "/").replace("~0", "~")
+}
+
+fn entry<'a>(root: &'a mut Value, pointer: &str) -> Option<&'a mut Value> {
+    pointer.split('/').skip(1).try_fold(root, |value, part| {
+        if value.is_null() {
+            *value = if part == "-" { Value::Array(Vec::new()) } else { Value::Object(Map::new()) };
+        }
+        match value {
+            Value::Array(items) => match part {
+                "-" => Some(items.push_mut(Value::Null)),
+                index => items.get_mut(index.parse::<usize>().ok()?),
+            },
+            Value::Object(fields) => Some(fields.entry(unescape(part)).or_insert(Value::Null)),
+            _ => None,
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn a_change_creates_missing_parents_and_keeps_everything_else() {
+        let json = json!({"spec": {"containers": [{"name": "a"}, {"name": "b"}], "replicas": 3}});
+        let mut documents = vec![Document { json, ..Document::default() }];
+        let set = |pointer: &str, value| Change::Set { document: 0, pointer: pointer.to_owned(), value };
+        for change in [
+            set("/spec/containers/1/lifecycle/preStop", json!("hook")),
+            set("/metadata/labels/a~1b", json!("c")),
+            set("/spec/list/-", json!(1)),
+            set("/spec/list/-", json!(2)),
+            Change::Remove { document: 0, pointer: "/spec/replicas".to_owned() },
+            Change::Add(json!({"kind": "New"})),
+        ] {
+            change.apply(&mut documents);
+        }
+        let containers = json!([{"name": "a"}, {"name": "b", "lifecycle": {"preStop": "hook"}}]);
+        let expected =
+            json!({"spec": {"containers": containers, "list": [1, 2]}, "metadata": {"labels": {"a/b": "c"}}});
+        assert_eq!([&documents[0].json, &documents[1].json], [&expected, &json!({"kind": "New"})]);
+    }
+}

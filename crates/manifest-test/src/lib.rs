@@ -1,0 +1,46 @@
+//! `squall test`: finds the manifests of a repository, deploys them to test clusters, and reports what users would see.
+//!
+//! The modules, in the order in which data flows through them:
+//!
+//! 1. [`project`] reads `squall.yaml`, and [`sources`] turns paths into [`target`]s.
+//! 2. [`model`] validates the documents of a target and builds its typed model.
+//! 3. [`plan`] makes a scenario of a model and some [`Check`]s. `runner` runs it, and `observation` reads the record.
+//! 4. `rules` derives findings with fixes, and `verification` judges the second run, which has the fixes applied.
+//! 5. [`Baseline`] marks the known findings, and [`report`] writes the result in every format.
+//!
+//! [`test()`] drives steps 3 and 4. Only `sources`, `project` and `runner` do any I/O.
+
+mod baseline;
+mod change;
+mod check;
+mod engine;
+mod finding;
+pub mod model;
+mod observation;
+pub mod plan;
+pub mod project;
+pub mod report;
+mod repository;
+mod rule;
+mod rules;
+mod runner;
+mod schedule;
+pub mod sources;
+pub mod target;
+mod verification;
+
+pub use baseline::Baseline;
+pub use check::Check;
+pub use engine::{Options, Outcome, test};
+pub use repository::Repository;
+pub use runner::{Progress, journal};
+
+/// What is assumed about every simulated app, unless its facts say otherwise.
+pub const ASSUMPTIONS: [&str; 6] = [
+    "an app listens wherever its Services and probes point, and keeps running",
+    "an app listens one second after it starts (a new version without a readiness probe: three), and responds at once",
+    "an app exits at once on SIGTERM",
+    "an app responds without its back ends, and so do its HTTP probes",
+    "init containers succeed, and storage follows a pod to any node",
+    "a new version behaves like the current one, unless the check says otherwise",
+];

@@ -1,0 +1,149 @@
+//! What can be known about a container's commands without running them.
+
+use std::time::Duration;
+
+use squall_api::core::v1::Container;
+
+/// Images whose default command is a shell, which exits at once without a terminal.
+const BASE_IMAGES: [&str; 4] = ["alpine", "busybox", "debian", "ubuntu"];
+/// Commands that do nothing but print and exit.
+const TRIVIAL_COMMANDS: [&str; 4] = ["echo", "exit", "false", "true"];
+
+/// What the `preStop` hook of a container does.
+#[derive(Debug, Clone, PartialEq)]
+pub enum PreStop {
+    /// There is no hook.
+    None,
+    /// The hook only sleeps.
+    Sleep {
+        /// How long it sleeps.
+        time: Duration,
+        /// The word of `exec.command` that contains the number, and the number as written; `None` for a `sleep` action.
+        argument: Option<(usize, String)>,
+    },
+    /// The hook runs a program or sends a request, so its duration is unknown.
+    Opaque {
+        /// The total of the `sleep` commands in it.
+        sleeps: Duration,
+    },
+}
+
+impl PreStop {
+    /// Analyzes the hook of a container.
+    #[must_use]
+    pub fn of(container: &Container) -> Self {
+        let Some(hook) = container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.pre_stop.as_ref()) else {
+            return Self::None;
+        };
+        if let Some(sleep) = &hook.sleep {
+            return Self::Sleep { time: Duration::from_secs(sleep.seconds.max(0).unsigned_abs()), argument: None };
+        }
+        let command = hook.exec.as_ref().map_or(&[][..], |exec| &exec.command);
+        let statements = statements(command);
+        let sleeps: Vec<Duration> = statements.iter().filter_map(|words| sleep_time(words)).collect();
+        match (statements.as_slice(), sleeps.as_slice()) {
+            ([words], [time]) => {
+                let number = words.last().copied().unwrap_or_default().to_owned();
+                Self::Sleep { time: *time, argument: Some((command.len() - 1, number)) }
+            }
+            _ => Self::Opaque { sleeps: sleeps.into_iter().fold(Duration::ZERO, Duration::saturating_add) },
+        }
+    }
+}
+
+/// Whether a container certainly exits as soon as it starts.
+#[must_use]
+pub fn exits_at_once(container: &Container) -> bool {
+    let line: Vec<String> = container.command.iter().chain(&container.args).cloned().collect();
+    let is_base_image = BASE_IMAGES.iter().any(|base| {
+        let image = container.image.trim_start_matches("docker.io/").trim_start_matches("library/");
+        image.split([':', '@']).next() == Some(base)
+    });
+    if line.is_empty() {
+        return is_base_image && !container.stdin && !container.tty;
+    }
+    let is_plain = !line.iter().any(|word| word.contains(['$', '`', '|', '>', '<']));
+    let is_trivial =
+        |words: &Vec<&str>| words.first().is_some_and(|first| TRIVIAL_COMMANDS.contains(&base_name(first)));
+    (is_base_image || !container.command.is_empty()) && is_plain && statements(&line).iter().all(is_trivial)
+}
+
+/// Returns the last part of an image's repository: `redis` for `docker.io/bitnami/redis:7`.
+#[must_use]
+pub fn repository_name(image: &str) -> &str {
+    base_name(image.split('@').next().unwrap_or_default()).split(':').next().unwrap_or_default()
+}
+
+fn base_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or_default()
+}
+
+/// Splits a command into simple statements, each a list of words. This ignores quoting, so a statement may be split too
+/// often, which only makes it less well understood.
+fn statements(command: &[String]) -> Vec<Vec<&str>> {
+    match command {
+        [shell, flags, script] if shell.ends_with("sh") && flags.starts_with('-') && flags.contains('c') => {
+            let words =
+                script.split([';', '&', '\n']).map(|statement| statement.split_whitespace().collect::<Vec<_>>());
+            words.filter(|words| !words.is_empty()).collect()
+        }
+        words => vec![words.iter().map(String::as_str).collect()],
+    }
+}
+
+fn sleep_time(words: &[&str]) -> Option<Duration> {
+    let [program, argument] = words else { return None };
+    let (number, unit) = argument.strip_suffix('m').map_or((argument.trim_end_matches('s'), 1.0), |rest| (rest, 60.0));
+    let seconds: f64 = number.parse().ok().filter(|_| base_name(program) == "sleep")?;
+    Duration::try_from_secs_f64(seconds * unit).ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::manifest;
+
+    use super::*;
+
+    fn container(fields: &str) -> Container {
+        serde_json::from_value(manifest::parse(&format!("{{name: a, {fields}}}")).unwrap()).unwrap()
+    }
+
+    #[test]
+    fn only_a_hook_that_does_nothing_else_counts_as_a_sleep() {
+        let seconds = Duration::from_secs;
+        for (hook, expected) in [
+            ("sleep: {seconds: 7}", PreStop::Sleep { time: seconds(7), argument: None }),
+            (
+                "exec: {command: [/bin/sleep, '3']}",
+                PreStop::Sleep { time: seconds(3), argument: Some((1, "3".into())) },
+            ),
+            (
+                "exec: {command: [sh, -c, sleep 1m]}",
+                PreStop::Sleep { time: seconds(60), argument: Some((2, "1m".into())) },
+            ),
+            ("exec: {command: [sh, -c, sleep 2; /deregister]}", PreStop::Opaque { sleeps: seconds(2) }),
+            ("exec: {command: [sh, -c, sleep $DELAY]}", PreStop::Opaque { sleeps: Duration::ZERO }),
+            ("exec: {command: [/wait-shutdown]}", PreStop::Opaque { sleeps: Duration::ZERO }),
+            ("httpGet: {path: /drain, port: 80}", PreStop::Opaque { sleeps: Duration::ZERO }),
+        ] {
+            assert_eq!(PreStop::of(&container(&format!("lifecycle: {{preStop: {{{hook}}}}}"))), expected, "{hook}");
+        }
+    }
+
+    #[test]
+    fn a_container_exits_at_once_only_if_every_command_is_trivial() {
+        for (fields, expected) in [
+            ("image: 'busybox:1'", true),
+            ("image: web, command: [sh, -c, 'echo no; exit 1']", true),
+            ("image: alpine, args: [echo, hello]", true),
+            ("image: busybox, stdin: true", false),
+            ("image: web, args: [echo]", false),
+            ("image: example.com/alpine", false),
+            ("image: web, command: [sh, -c, 'echo starting && exec ./web']", false),
+            ("image: web, command: [sh, -c, 'echo $(./web)']", false),
+            ("image: dex, command: [/shared/dex, rundex]", false),
+        ] {
+            assert_eq!(exits_at_once(&container(fields)), expected, "{fields}");
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! Connects each workload to its Services, PodDisruptionBudgets and autoscaler.
+
+use std::collections::{BTreeMap, HashMap};
+
+use serde_json::Value;
+use squall_api::core::v1::ServiceSpec;
+use squall_api::labels::{Labels, Selector};
+use squall_api::limits::rounded_up;
+use squall_api::policy::v1::PodDisruptionBudgetSpec;
+use squall_lab::scenario::Rolled;
+
+use super::{Model, Object, Workload, items, text};
+use crate::target::Document;
+
+/// The labels of the pods of each kind of object.
+const POD_LABELS: [&str; 2] = ["/spec/template/metadata/labels", "/spec/jobTemplate/spec/template/metadata/labels"];
+/// The labels that the StatefulSet controller adds to each pod.
+const ORDINAL_LABELS: [&str; 2] = ["apps.kubernetes.io/pod-index", "statefulset.kubernetes.io/pod-name"];
+
+/// A Service that selects its pods by label.
+#[derive(Debug, Clone)]
+pub struct Service {
+    /// The object.
+    pub object: Object,
+    /// Its `spec`.
+    pub spec: ServiceSpec,
+    /// The indexes of the workloads that it selects.
+    pub workloads: Vec<usize>,
+    /// Whether it selects no pod of the target, tested or not.
+    pub selects_nothing: bool,
+}
+
+/// A PodDisruptionBudget.
+#[derive(Debug, Clone)]
+pub struct Budget {
+    /// The object.
+    pub object: Object,
+    /// Its `spec`.
+    pub spec: PodDisruptionBudgetSpec,
+    /// The indexes of the workloads that it covers.
+    pub workloads: Vec<usize>,
+    /// The number of their pods.
+    pub pods: i32,
+}
+
+/// A HorizontalPodAutoscaler, or a ScaledObject of KEDA.
+#[derive(Debug, Clone)]
+pub struct Autoscaler {
+    /// The index of its document.
+    pub document: usize,
+    /// The JSON pointer of its minimum.
+    pub min_pointer: &'static str,
+    /// Its minimum, at least 1.
+    pub min: i32,
+    /// Its maximum.
+    pub max: i32,
+}
+
+/// An admission webhook.
+#[derive(Debug, Clone)]
+pub struct Webhook {
+    /// The index of the document of its configuration.
+    pub document: usize,
+    /// Its index in that configuration.
+    pub index: usize,
+    /// Its fields, with Kubernetes' defaults.
+    pub json: Value,
+}
+
+impl Service {
+    /// Whether it has no cluster IP.
+    #[must_use]
+    pub fn is_headless(&self) -> bool {
+        self.spec.cluster_ip == "None"
+    }
+}
+
+impl Budget {
+    /// Returns how many pods it allows to be evicted when all are healthy. Kubernetes rounds both percentages up.
+    #[must_use]
+    pub fn allowed_evictions(&self) -> i32 {
+        match (&self.spec.max_unavailable, &self.spec.min_available) {
+            (Some(unavailable), _) => rounded_up(unavailable, self.pods),
+            (None, Some(available)) => self.pods.saturating_sub(rounded_up(available, self.pods)).max(0),
+            (None, None) => self.pods,
+        }
+    }
+}
+
+impl Model {
+    /// Whether several nodes can mount a claim of a workload; `None` if the target does not define the claim.
+    #[must_use]
+    pub fn is_claim_shareable(&self, workload: &Workload, name: &str) -> Option<bool> {
+        let mut claims = self.objects_of("PersistentVolumeClaim");
+        let claim = claims.find(|claim| claim.name == name && claim.namespace == workload.object.namespace)?;
+        Some(items(&claim.json, "/spec/accessModes").any(|mode| mode == "ReadWriteMany" || mode == "ReadOnlyMany"))
+    }
+
+    /// Returns a budget of a workload that allows no eviction. Drains leave the pods of a DaemonSet alone.
+    #[must_use]
+    pub fn blocking_budget(&self, workload: &Workload) -> Option<&Budget> {
+        let mut budgets = workload.budgets.iter().map(|index| &self.budgets[*index]);
+        budgets.find(|budget| budget.allowed_evictions() == 0).filter(|_| workload.kind != Rolled::DaemonSet)
+    }
+}
+
+/// The documents that have pods, indexed by namespace and label.
+struct PodIndex {
+    labels: BTreeMap<usize, Labels>,
+    by_namespace: HashMap<String, Vec<usize>>,
+    by_label: HashMap<[String; 3], Vec<usize>>,
+}
+
+impl PodIndex {
+    fn new(model: &Model) -> Self {
+        let mut index = Self { labels: BTreeMap::new(), by_namespace: HashMap::new(), by_label: HashMap::new() };
+        let documents = model.target.documents.iter().enumerate();
+        for (number, document) in documents.filter(|(number, _)| !model.superseded.contains(number)) {
+            let Some(labels) = pod_labels(document) else { continue };
+            let namespace = document.namespace_or(&model.target.namespace);
+            index.by_namespace.entry(namespace.to_owned()).or_default().push(number);
+            for (key, value) in &labels {
+                index.by_label.entry([namespace, key, value].map(str::to_owned)).or_default().push(number);
+            }
+            index.labels.insert(number, labels);
+        }
+        index
+    }
+
+    /// Returns the documents whose pods have all `required` labels and match a selector.
+    fn select(&self, namespace: &str, required: &Labels, selector: &Selector) -> Vec<usize> {
+        let lists = required.iter().map(|(key, value)| self.by_label.get(&[namespace, key, value].map(str::to_owned)));
+        let shortest =
+            lists.min_by_key(|list| list.map_or(0, Vec::len)).unwrap_or_else(|| self.by_namespace.get(namespace));
+        shortest.into_iter().flatten().copied().filter(|number| selector.matches(&self.labels[number])).collect()
+    }
+}
+
+fn pod_labels(document: &Document) -> Option<Labels> {
+    let pointers: &[&str] = if document.kind() == "Pod" { &["/metadata/labels"] } else { &POD_LABELS };
+    let labels = pointers.iter().find_map(|pointer| document.json.pointer(pointer)?.as_object())?;
+    Some(labels.iter().filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned()))).collect())
+}
+
+/// Fills in the Services and budgets of a model, and the links of its workloads.
+pub fn connect(model: &mut Model) {
+    connect_autoscalers(model);
+    model.quota_namespaces = model.objects_of("ResourceQuota").map(|quota| quota.namespace.clone()).collect();
+    let webhooks = model.webhook_configurations().flat_map(|object| {
+        let webhooks = items(&object.json, "/webhooks").cloned().enumerate();
+        webhooks.map(|(index, json)| Webhook { document: object.document, index, json })
+    });
+    model.webhooks = webhooks.collect();
+    let pods = PodIndex::new(model);
+    let tested: HashMap<usize, usize> =
+        model.workloads.iter().enumerate().map(|(index, workload)| (workload.object.document, index)).collect();
+    let workloads_of = |documents: &[usize]| -> Vec<usize> {
+        documents.iter().filter_map(|document| tested.get(document).copied()).collect()
+    };
+    let Model { objects, workloads, services, budgets, .. } = model;
+    for workload in workloads.iter_mut() {
+        let selector = Selector::from_label_selector(Some(&workload.selector)).unwrap_or_else(Selector::everything);
+        let selected = pods.select(&workload.object.namespace, &workload.selector.match_labels, &selector);
+        workload.shares_selector = selected.len() > 1;
+    }
+    for object in objects.iter().filter(|object| object.kind_name() == "Service") {
+        let spec: ServiceSpec = object.field("/spec");
+        if spec.selector.is_empty() || spec.r#type == "ExternalName" {
+            continue;
+        }
+        let documents = pods.select(&object.namespace, &spec.selector, &Selector::from_map(&spec.selector));
+        let is_for_one_pod = ORDINAL_LABELS.iter().any(|label| spec.selector.contains_key(*label));
+        let selected = workloads_of(&documents);
+        selected.iter().for_each(|index| workloads[*index].services.push(services.len()));
+        let selects_nothing = documents.is_empty() && !is_for_one_pod;
+        services.push(Service { object: object.clone(), spec, workloads: selected, selects_nothing });
+    }
+    for object in objects.iter().filter(|object| object.kind_name() == "PodDisruptionBudget") {
+        let spec: PodDisruptionBudgetSpec = object.field("/spec");
+        let Some(selector) = Selector::from_label_selector(spec.selector.as_ref()) else { continue };
+        let required = spec.selector.as_ref().map(|selector| selector.match_labels.clone()).unwrap_or_default();
+        let covered = workloads_of(&pods.select(&object.namespace, &required, &selector));
+        covered.iter().for_each(|index| workloads[*index].budgets.push(budgets.len()));
+        let pods = covered.iter().fold(0, |sum: i32, index| sum.saturating_add(workloads[*index].replicas));
+        budgets.push(Budget { object: object.clone(), spec, workloads: covered, pods });
+    }
+}
+
+fn connect_autoscalers(model: &mut Model) {
+    let Model { target, objects, custom, workloads, .. } = model;
+    let mut autoscalers = HashMap::new();
+    for index in objects.iter().map(|object| object.document).chain(custom.iter().copied()) {
+        let document = &target.documents[index];
+        let (min_pointer, max_pointer) = match document.kind() {
+            "HorizontalPodAutoscaler" => ("/spec/minReplicas", "/spec/maxReplicas"),
+            "ScaledObject" => ("/spec/minReplicaCount", "/spec/maxReplicaCount"),
+            _ => continue,
+        };
+        let number = |pointer| i32::try_from(document.json.pointer(pointer).and_then(Value::as_i64)?).ok();
+        let kind = Some(text(&document.json, "/spec/scaleTargetRef/kind")).filter(|kind| !kind.is_empty());
+        let key = [
+            document.namespace_or(&target.namespace),
+            kind.unwrap_or("Deployment"),
+            document.text("/spec/scaleTargetRef/name"),
+        ];
+        let min = number(min_pointer).unwrap_or(1).max(1);
+        // KEDA's default maximum.
+        let max = number(max_pointer).unwrap_or(100).max(min);
+        autoscalers.insert(key.map(str::to_owned), Autoscaler { document: index, min_pointer, min, max });
+    }
+    for workload in workloads {
+        let key = [&workload.object.namespace, workload.object.kind_name(), &workload.object.name].map(str::to_owned);
+        workload.autoscaler = autoscalers.remove(&key);
+        workload.replicas = workload.autoscaler.as_ref().map_or(workload.replicas, |autoscaler| autoscaler.min);
+    }
+}

@@ -1,0 +1,61 @@
+//! What the RBAC rules of a target allow each service account to do. This shows which workloads are controllers.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+
+use super::{Model, items, text};
+
+/// What a service account may do with the Kubernetes API.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Permissions {
+    /// It may watch objects.
+    pub watches: bool,
+    /// It may change objects other than Events and Leases.
+    pub writes: bool,
+    /// It may change Leases, as leader election does.
+    pub holds_leases: bool,
+}
+
+impl Permissions {
+    fn of_rule(rule: &Value) -> Self {
+        let allows = |verbs: &[&str]| items(rule, "/verbs").any(|verb| verbs.iter().any(|known| verb == known));
+        let writes = allows(&["*", "update", "patch", "delete"]);
+        let mut resources = items(rule, "/resources");
+        Self {
+            watches: allows(&["*", "watch"]),
+            holds_leases: writes && resources.clone().any(|resource| resource == "leases"),
+            writes: writes && resources.any(|resource| resource != "leases" && resource != "events"),
+        }
+    }
+
+    fn union(self, other: Self) -> Self {
+        Self {
+            watches: self.watches || other.watches,
+            writes: self.writes || other.writes,
+            holds_leases: self.holds_leases || other.holds_leases,
+        }
+    }
+}
+
+/// Returns the permissions of each service account, by namespace and name.
+pub fn of_accounts(model: &Model) -> HashMap<[String; 2], Permissions> {
+    let roles: HashMap<[&str; 2], Permissions> = (model.objects_of("Role").chain(model.objects_of("ClusterRole")))
+        .map(|role| {
+            let rules = items(&role.json, "/rules").map(Permissions::of_rule);
+            ([&*role.namespace, &role.name], rules.fold(Permissions::default(), Permissions::union))
+        })
+        .collect();
+    let mut accounts: HashMap<[String; 2], Permissions> = HashMap::new();
+    for binding in model.objects_of("RoleBinding").chain(model.objects_of("ClusterRoleBinding")) {
+        let role_namespace = if text(&binding.json, "/roleRef/kind") == "Role" { &binding.namespace } else { "" };
+        let Some(granted) = roles.get(&[role_namespace, text(&binding.json, "/roleRef/name")]) else { continue };
+        for subject in items(&binding.json, "/subjects").filter(|subject| subject["kind"] == "ServiceAccount") {
+            let namespace = Some(text(subject, "/namespace")).filter(|name| !name.is_empty());
+            let key = [namespace.unwrap_or(&binding.namespace), text(subject, "/name")].map(str::to_owned);
+            let permissions = accounts.entry(key).or_default();
+            *permissions = permissions.union(*granted);
+        }
+    }
+    accounts
+}

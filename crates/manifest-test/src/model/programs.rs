@@ -1,0 +1,148 @@
+//! Decides which of the real programs that manifests name may run. A manifest is untrusted input, so it may name only files
+//! in system directories and in the project.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+use serde_json::Value;
+use squall_cluster::ProcessImages;
+
+use super::{Model, Program, items, text};
+
+/// The directories that every sandbox has anyway.
+const SYSTEM_DIRECTORIES: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
+/// The directory with the keys of a local cluster.
+const CLUSTER_DIRECTORY: &str = ".squall";
+/// The pod specification of each kind of object that has one.
+const POD_SPECS: [&str; 3] = ["/spec", "/spec/template/spec", "/spec/jobTemplate/spec/template/spec"];
+
+/// Which real programs may run.
+#[derive(Debug, Clone, Default)]
+pub struct ProgramPolicy {
+    /// How they run.
+    pub mode: ProcessImages,
+    /// The project directory, in which relative paths begin.
+    pub project: PathBuf,
+    /// Other files and directories that the user allows.
+    pub allowed: Vec<PathBuf>,
+}
+
+/// Announces the programs that may run, and removes the objects that name others.
+pub fn check(model: &mut Model, policy: &ProgramPolicy) {
+    if policy.mode == ProcessImages::Off {
+        return simulate_all(model);
+    }
+    let stated =
+        model.workloads.iter().filter_map(|workload| Some((workload.object.document, workload.facts.process.clone()?)));
+    let images = model
+        .objects
+        .iter()
+        .flat_map(|object| images(&object.json).filter_map(|image| Some((object.document, Program::of_image(image)?))));
+    let mut rejected = BTreeSet::new();
+    for (index, program) in stated.chain(images).collect::<Vec<_>>() {
+        if let Some(path) = policy.forbidden_path(&program) {
+            let message = format!(
+                "its program uses {}, which is outside the project directory or belongs to a cluster; if you trust this manifest, allow it with \
+                 --allow-path",
+                path.display()
+            );
+            if rejected.insert(index) {
+                model.reject(index, "/spec/template", message);
+            }
+        } else {
+            let document = model.document(index);
+            let line = format!("{} ({}) runs {}", document.title(), document.location(""), program.executable());
+            model.programs.push(line);
+        }
+    }
+    model.objects.retain(|object| !rejected.contains(&object.document));
+    model.workloads.retain(|workload| !rejected.contains(&workload.object.document));
+}
+
+/// Replaces every real program by a simulated one.
+fn simulate_all(model: &mut Model) {
+    for workload in &mut model.workloads {
+        let mut is_replaced = workload.facts.process.take().is_some();
+        let pod = &mut workload.template.spec;
+        for container in pod.containers.iter_mut().chain(&mut pod.init_containers) {
+            if Program::of_image(&container.image).is_some() {
+                "simulated".clone_into(&mut container.image);
+                is_replaced = true;
+            }
+        }
+        if is_replaced {
+            let assumption = format!("{}: its program is simulated, because of --process-images off", workload.title);
+            model.target.assumptions.push(assumption);
+        }
+    }
+}
+
+/// Returns the images of an object's pods.
+pub fn images(object: &Value) -> impl Iterator<Item = &str> {
+    let pods = POD_SPECS.iter().filter_map(|pointer| object.pointer(pointer));
+    let containers = pods.flat_map(|pod| items(pod, "/containers").chain(items(pod, "/initContainers")));
+    containers.map(|container| text(container, "/image"))
+}
+
+impl ProgramPolicy {
+    /// Returns a path of a program that leads outside the allowed directories, after following symbolic links.
+    fn forbidden_path(&self, program: &Program) -> Option<PathBuf> {
+        if self.mode == ProcessImages::Plain {
+            return None;
+        }
+        let mut paths: Vec<PathBuf> =
+            program.files.iter().chain(&program.root).map(|path| self.project.join(path)).collect();
+        // With a root, the command and the working directory are inside it.
+        if program.root.is_none() {
+            let workdir = program.workdir.as_ref().map(|workdir| self.project.join(workdir));
+            paths.extend(workdir.iter().chain([&self.project]).map(|directory| directory.join(program.executable())));
+            paths.extend(workdir);
+        }
+        let allowed = SYSTEM_DIRECTORIES.iter().map(Path::new).chain(self.allowed.iter().map(PathBuf::as_path));
+        // A home directory holds keys, so it is no project even if the test runs in it.
+        let is_project =
+            self.project.parent().is_some() && std::env::home_dir().is_none_or(|home| !home.starts_with(&self.project));
+        let allowed: Vec<PathBuf> =
+            allowed.chain(is_project.then_some(&*self.project)).filter_map(|path| path.canonicalize().ok()).collect();
+        // A path that does not exist exposes nothing, and the pod will report it.
+        let mut existing = paths.iter().filter_map(|path| path.canonicalize().ok());
+        let is_cluster = |path: &Path| {
+            path.iter().any(|name| name == CLUSTER_DIRECTORY)
+                || (program.root.is_some() && path.join(CLUSTER_DIRECTORY).exists())
+        };
+        existing.find(|path| is_cluster(path) || !allowed.iter().any(|directory| path.starts_with(directory)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use squall_api::manifest;
+
+    use super::*;
+
+    #[test]
+    fn a_manifest_reaches_only_the_project_the_system_and_what_the_user_allows() {
+        let home = tempfile::tempdir().unwrap();
+        let (project, secret) = (home.path().join("project"), home.path().join("secret"));
+        std::fs::create_dir(&project).unwrap();
+        std::fs::write(project.join("web"), "").unwrap();
+        std::fs::write(&secret, "").unwrap();
+        std::os::unix::fs::symlink(&secret, project.join("link")).unwrap();
+        let policy = ProgramPolicy { project, ..ProgramPolicy::default() };
+        let trusting = ProgramPolicy { allowed: vec![home.path().to_owned()], ..policy.clone() };
+        for (fields, is_allowed) in [
+            ("command: [./web]", true),
+            ("command: [/bin/sh], workdir: ., files: [web]", true),
+            ("command: [../secret]", false),
+            ("command: [link]", false),
+            ("command: [/bin/sh], files: [../secret]", false),
+            ("command: [/bin/sh], files: [link]", false),
+            ("command: [/bin/sh], workdir: ..", false),
+            ("command: [/bin/sh], root: ..", false),
+        ] {
+            let program: Program = manifest::typed(&format!("{{{fields}}}")).unwrap();
+            assert_eq!(policy.forbidden_path(&program).is_none(), is_allowed, "{fields}");
+            assert_eq!(trusting.forbidden_path(&program), None, "{fields}");
+        }
+    }
+}

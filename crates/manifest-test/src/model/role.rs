@@ -1,0 +1,158 @@
+//! Concludes what kind of program a workload is: whether it has users, and whether a second pod would be safe.
+
+use std::collections::BTreeSet;
+
+use squall_lab::scenario::Rolled;
+
+use super::{Model, Strategy, Workload, permissions, repository_name, traffic};
+
+/// Words in the names of images that store data.
+const DATA_STORES: [&str; 22] = [
+    "cassandra",
+    "clickhouse",
+    "cockroach",
+    "consul",
+    "elasticsearch",
+    "etcd",
+    "influxdb",
+    "kafka",
+    "mariadb",
+    "memcached",
+    "minio",
+    "mongo",
+    "mssql",
+    "mysql",
+    "nats",
+    "opensearch",
+    "postgres",
+    "rabbitmq",
+    "redis",
+    "valkey",
+    "vault",
+    "zookeeper",
+];
+/// Images that by default keep sessions or a database inside the pod.
+const LOCAL_STATE_IMAGES: [&str; 7] = ["dex", "gitea", "grafana", "jenkins", "keycloak", "prometheus", "pushgateway"];
+
+/// What kind of program a workload is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Role {
+    /// It serves users, and its pods are interchangeable.
+    Server,
+    /// It must not get a second pod. It may have users.
+    Singleton(Singleton),
+    /// It is a data store with several members. Its clients know the members, and reconnect.
+    ReplicatedStore,
+    /// It watches the Kubernetes API and has no users.
+    Controller {
+        /// Whether its pods elect a leader.
+        elects_leader: bool,
+    },
+    /// It has no users: a queue worker, an agent or an exporter.
+    Worker,
+}
+
+/// Why a workload must not get a second pod.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Singleton {
+    /// The user says so.
+    Stated,
+    /// It is a StatefulSet of one pod, or its image is a data store.
+    DataStore,
+    /// It has a persistent volume.
+    Disk,
+    /// It keeps state inside the pod.
+    LocalState,
+    /// Its strategy never runs two pods at once.
+    NoOverlap,
+    /// It is a controller that writes without leader election.
+    Unelected,
+}
+
+/// Fills in the entry, the main container and the role of each workload.
+pub fn assign(model: &mut Model) {
+    let routes = traffic::routes(model);
+    let accounts = permissions::of_accounts(model);
+    let needed: BTreeSet<usize> = model.workloads.iter().flat_map(|workload| workload.dependencies.clone()).collect();
+    for index in 0..model.workloads.len() {
+        let entry = traffic::entry(model, &model.workloads[index], &routes);
+        let workload = &mut model.workloads[index];
+        let account = Some(workload.pod().service_account_name.as_str()).filter(|name| !name.is_empty());
+        let key = [&workload.object.namespace, account.unwrap_or("default")].map(str::to_owned);
+        workload.permissions = accounts.get(&key).copied().unwrap_or_default();
+        // Such a controller has a Service so that it can be scraped, whatever the port is called.
+        let is_lone_controller = workload.permissions.watches
+            && workload.strategy == Strategy::Recreate
+            && workload.claims().next().is_none()
+            && !needed.contains(&index);
+        workload.entry = entry.filter(|entry| workload.facts.users.unwrap_or(entry.is_exposed || !is_lone_controller));
+        workload.main = main_container(workload);
+        workload.role = role(workload);
+        workload.is_back_end =
+            is_data_store(workload) || (workload.kind == Rolled::StatefulSet && needed.contains(&index));
+    }
+}
+
+fn main_container(workload: &Workload) -> usize {
+    let port = workload.entry.as_ref().and_then(|entry| entry.container_port);
+    let owner = port.and_then(|port| workload.owner_of_port(port));
+    let mut containers = workload.pod().containers.iter();
+    owner.and_then(|owner| containers.position(|container| container.name == owner.name)).unwrap_or(0)
+}
+
+fn role(workload: &Workload) -> Role {
+    let elects_leader = workload.elects_leader();
+    match singleton(workload, elects_leader) {
+        Some(reason) => Role::Singleton(reason),
+        None if workload.entry.is_none() && workload.permissions.watches && workload.kind != Rolled::DaemonSet => {
+            Role::Controller { elects_leader }
+        }
+        None if workload.entry.is_none() => Role::Worker,
+        None if workload.kind == Rolled::StatefulSet && is_data_store(workload) => Role::ReplicatedStore,
+        None => Role::Server,
+    }
+}
+
+fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
+    if let Some(is_singleton) = workload.facts.singleton {
+        return is_singleton.then_some(Singleton::Stated);
+    }
+    let may_grow = workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.max > 1);
+    if workload.replicas > 1 || may_grow || workload.kind == Rolled::DaemonSet {
+        return None;
+    }
+    let never_overlaps = workload.limits().is_none_or(|limits| limits.max_surge == 0);
+    let is_controller = workload.entry.is_none() && workload.permissions.watches;
+    [
+        (is_controller && workload.permissions.writes && !elects_leader, Singleton::Unelected),
+        (is_data_store(workload) || (workload.kind == Rolled::StatefulSet && !is_controller), Singleton::DataStore),
+        (workload.claims().next().is_some(), Singleton::Disk),
+        (workload.entry.is_some() && has_local_state(workload), Singleton::LocalState),
+        (never_overlaps, Singleton::NoOverlap),
+    ]
+    .into_iter()
+    .find_map(|(applies, reason)| applies.then_some(reason))
+}
+
+fn is_data_store(workload: &Workload) -> bool {
+    let name = repository_name(&workload.container().image);
+    let is_tool =
+        ["exporter", "operator", "-ui", "-k8s", "proxy", "express"].iter().any(|ending| name.ends_with(ending));
+    !is_tool && DATA_STORES.iter().any(|store| name.contains(store))
+}
+
+fn has_local_state(workload: &Workload) -> bool {
+    let container = workload.container();
+    let is_local = |name: &str| {
+        let mut volumes = workload.pod().volumes.iter().filter(|volume| volume.name == name);
+        volumes.any(|volume| volume.volume_source.empty_dir.is_some() || volume.volume_source.host_path.is_some())
+    };
+    let has_data_directory = container.volume_mounts.iter().any(|mount| {
+        let path = mount.mount_path.trim_end_matches('/');
+        let holds_data = path.ends_with("/data") || (path.starts_with("/var/lib/") && !path.contains("nginx"));
+        holds_data && !mount.read_only && is_local(&mount.name)
+    });
+    has_data_directory
+        || workload.settings.uses_sqlite
+        || LOCAL_STATE_IMAGES.contains(&repository_name(&container.image))
+}

@@ -1,0 +1,210 @@
+//! Finds the Service port through which users reach a workload. Metrics and health ports have no users.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+use squall_api::core::v1::{Container, Probe, ServicePort};
+use squall_api::intstr::IntOrString;
+
+use super::{Model, Service, Workload, items, repository_name, text};
+
+/// The words that mark a port or a Service as one for monitoring.
+const OPERATIONAL_WORDS: [&str; 12] = [
+    "debug",
+    "exporter",
+    "health",
+    "liveness",
+    "metric",
+    "monitor",
+    "pprof",
+    "probe",
+    "prom",
+    "readiness",
+    "stats",
+    "telemetry",
+];
+/// The custom kinds that route traffic to the Services that they name.
+const ROUTE_KINDS: [&str; 8] =
+    ["APIService", "GRPCRoute", "HTTPProxy", "HTTPRoute", "IngressRoute", "Route", "TCPRoute", "VirtualService"];
+
+/// Where users reach a workload.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Entry {
+    /// The index of the Service.
+    pub service: usize,
+    /// The index of the port in the Service.
+    pub port_index: usize,
+    /// That port.
+    pub port: ServicePort,
+    /// The port of the pod; `None` if `targetPort` is a name that no container declares.
+    pub container_port: Option<i32>,
+    /// The host name of the Ingress in front of the Service; empty without one.
+    pub host: String,
+    /// The path of the requests.
+    pub path: String,
+    /// Whether an Ingress, a route, a load balancer or the apiserver sends it requests.
+    pub is_exposed: bool,
+}
+
+/// How traffic from outside reaches a Service.
+#[derive(Debug, Clone, Default)]
+pub struct Route {
+    host: String,
+    path: String,
+    /// The name or the number of the Service's port; null if unknown.
+    port: Value,
+}
+
+/// The routes by namespace and name of their Service.
+pub type Routes = HashMap<[String; 2], Route>;
+
+/// Returns the first route to each Service.
+pub fn routes(model: &Model) -> Routes {
+    let mut routes = Routes::new();
+    let mut add = |namespace: &str, name: &str, route: Route| {
+        routes.entry([namespace, name].map(str::to_owned)).or_insert(route);
+    };
+    for ingress in model.objects_of("Ingress") {
+        let paths = items(&ingress.json, "/spec/rules").flat_map(|rule| {
+            items(rule, "/http/paths").map(move |path| (text(rule, "/host"), text(path, "/path"), &path["backend"]))
+        });
+        for (host, path, backend) in paths.chain([("", "", &ingress.json["spec"]["defaultBackend"])]) {
+            let port = &backend["service"]["port"];
+            // Some ingress controllers read a path as a regular expression.
+            let is_literal = path.chars().all(|c| c.is_ascii_alphanumeric() || "/-_.~".contains(c));
+            let route = Route {
+                host: host.replace('*', "www"),
+                path: if is_literal { path.to_owned() } else { String::new() },
+                port: port.get("number").unwrap_or(&port["name"]).clone(),
+            };
+            add(&ingress.namespace, text(backend, "/service/name"), route);
+        }
+    }
+    for webhook in &model.webhooks {
+        let service = &webhook.json["clientConfig"]["service"];
+        add(text(service, "/namespace"), text(service, "/name"), Route::default());
+    }
+    for document in model.custom.iter().map(|index| model.document(*index)) {
+        let mut names = Vec::new();
+        if ROUTE_KINDS.contains(&document.kind()) {
+            collect_names(&document.json["spec"], &mut names);
+        }
+        let namespace = Some(document.text("/spec/service/namespace")).filter(|name| !name.is_empty());
+        for name in names {
+            add(namespace.unwrap_or(document.namespace_or(&model.target.namespace)), name, Route::default());
+        }
+    }
+    routes
+}
+
+/// Collects what may be names of Services in the specification of a route.
+fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
+    match value {
+        Value::Array(items) => items.iter().for_each(|item| collect_names(item, names)),
+        Value::Object(fields) => {
+            names.extend(["name", "host"].iter().filter_map(|field| fields.get(*field)?.as_str()?.split('.').next()));
+            fields.values().for_each(|field| collect_names(field, names));
+        }
+        _ => {}
+    }
+}
+
+/// Returns the best candidate for the entry of a workload: an exposed port before any other, a headless Service last.
+pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entry> {
+    let mut candidates = Vec::new();
+    for index in &workload.services {
+        let service = &model.services[*index];
+        let route = routes.get(&[service.object.namespace.clone(), service.object.name.clone()]);
+        for (port_index, port) in service.spec.ports.iter().enumerate().filter(|(_, port)| port.protocol == "TCP") {
+            let is_routed = route.is_some_and(|route| route.port == port.port || route.port == port.name);
+            let is_operational = !is_routed && !carries_users(workload, service, port);
+            if is_operational && workload.facts.users != Some(true) {
+                continue;
+            }
+            let entry = Entry {
+                service: *index,
+                port_index,
+                port: port.clone(),
+                container_port: workload.resolve_port(&port.target_port),
+                host: route.map(|route| route.host.clone()).unwrap_or_default(),
+                path: route
+                    .map(|route| route.path.as_str())
+                    .filter(|path| path.starts_with('/'))
+                    .unwrap_or("/")
+                    .to_owned(),
+                is_exposed: route.is_some() || ["LoadBalancer", "NodePort"].contains(&service.spec.r#type.as_str()),
+            };
+            // A named port that this workload lacks may belong to another workload behind the same Service.
+            if entry.container_port.is_some() || service.workloads.len() == 1 {
+                let rank = [
+                    is_operational,
+                    !is_routed,
+                    entry.container_port.is_none(),
+                    !entry.is_exposed,
+                    service.is_headless(),
+                ];
+                candidates.push((rank, entry));
+            }
+        }
+    }
+    candidates.into_iter().min_by_key(|(rank, _)| *rank).map(|(_, entry)| entry)
+}
+
+fn carries_users(workload: &Workload, service: &Service, port: &ServicePort) -> bool {
+    let number = workload.resolve_port(&port.target_port);
+    let container = number.and_then(|number| workload.owner_of_port(number)).unwrap_or(&workload.pod().containers[0]);
+    let declared = container.ports.iter().find(|declared| Some(declared.container_port) == number);
+    let image = repository_name(&container.image);
+    let is_operational = is_operational_port(&port.name)
+        || port.target_port.as_str().is_some_and(is_operational_port)
+        || (declared.is_some_and(|declared| is_operational_port(&declared.name)) && port.name.is_empty())
+        || service.object.name.ends_with("-metrics")
+        || image.ends_with("exporter")
+        || image.ends_with("-metrics");
+    let is_for_peers = service.is_headless() && service.spec.publish_not_ready_addresses;
+    !is_operational && !is_for_peers
+}
+
+/// Whether the name of a port marks it as one for metrics, health checks or debugging.
+#[must_use]
+pub fn is_operational_port(name: &str) -> bool {
+    name.split('-').any(|part| {
+        let part = part.trim_start_matches("https").trim_start_matches("http");
+        OPERATIONAL_WORDS.iter().any(|word| part.starts_with(word))
+    })
+}
+
+/// Returns the probes of a container.
+pub fn probes(container: &Container) -> impl Iterator<Item = &Probe> {
+    [&container.readiness_probe, &container.liveness_probe, &container.startup_probe]
+        .into_iter()
+        .filter_map(Option::as_deref)
+}
+
+/// Returns the port that a probe connects to; `None` for an `exec` probe.
+#[must_use]
+pub fn probe_port(probe: &Probe) -> Option<IntOrString> {
+    let handler = &probe.handler;
+    let http = handler.http_get.as_ref().map(|http| http.port.clone());
+    let tcp = handler.tcp_socket.as_ref().map(|tcp| tcp.port.clone());
+    http.or(tcp).or_else(|| handler.grpc.as_ref().map(|grpc| IntOrString::int(grpc.port)))
+}
+
+impl Workload {
+    /// Returns the number of a port of its pods; `None` for a name that no container declares.
+    #[must_use]
+    pub fn resolve_port(&self, port: &IntOrString) -> Option<i32> {
+        let Some(name) = port.as_str() else { return port.as_int() };
+        let mut declared = self.running_containers().flat_map(|container| &container.ports);
+        declared.find(|declared| declared.name == name).map(|declared| declared.container_port)
+    }
+
+    /// Returns the container that declares a port, or else the one that probes it.
+    #[must_use]
+    pub fn owner_of_port(&self, number: i32) -> Option<&Container> {
+        let declares = |container: &&Container| container.ports.iter().any(|port| port.container_port == number);
+        let probes_it =
+            |container: &&Container| probes(container).filter_map(probe_port).any(|port| port.as_int() == Some(number));
+        self.running_containers().find(declares).or_else(|| self.running_containers().find(probes_it))
+    }
+}

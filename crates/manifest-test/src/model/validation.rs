@@ -1,0 +1,223 @@
+//! Sorts the documents into those that a cluster accepts, those that it rejects, and those of custom kinds.
+
+use std::collections::HashMap;
+
+use serde_json::Value;
+use squall_api::decode::{self, FieldValidation};
+use squall_api::field::Errors;
+use squall_api::{Kind, manifest, meta};
+
+use super::api_versions::{self, Unserved};
+use super::{Model, Object, items, text};
+use crate::target::{Document, Location, TargetKind};
+
+/// The fields of `metadata` that a server sets. The output of `kubectl get` has them.
+const SERVER_FIELDS: [&str; 9] = [
+    "creationTimestamp",
+    "deletionGracePeriodSeconds",
+    "deletionTimestamp",
+    "finalizers",
+    "generation",
+    "managedFields",
+    "ownerReferences",
+    "resourceVersion",
+    "uid",
+];
+/// Custom kinds that run pods without a visible pod template.
+const INDIRECT_WORKLOADS: [(&str, &str); 7] = [
+    ("argoproj.io", "Application"),
+    ("argoproj.io", "ApplicationSet"),
+    ("argoproj.io", "Rollout"),
+    ("helm.cattle.io", "HelmChart"),
+    ("helm.toolkit.fluxcd.io", "HelmRelease"),
+    ("kustomize.toolkit.fluxcd.io", "Kustomization"),
+    ("serving.knative.dev", "Service"),
+];
+/// The kinds of workload that are tested.
+const TESTED_KINDS: [&str; 3] = ["DaemonSet", "Deployment", "StatefulSet"];
+
+/// Something that is wrong without running anything.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Problem {
+    /// The kind of problem.
+    pub kind: ProblemKind,
+    /// The object; empty for a file that cannot be read.
+    pub object: String,
+    /// Where it is wrong.
+    pub location: Location,
+    /// What is wrong.
+    pub message: String,
+}
+
+/// The kinds of [`Problem`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProblemKind {
+    /// A file cannot be read, or a cluster rejects an object.
+    Rejected,
+    /// A chart has a field that its kind does not have. Helm 3 drops such a field with a warning.
+    IgnoredField,
+    /// Two documents define the same object differently.
+    Conflict,
+    /// Two documents define the same object alike.
+    Repetition,
+}
+
+/// A reason for rejecting an object.
+struct Rejection {
+    /// The path of the field, such as `spec.containers[0].name`.
+    field: String,
+    message: String,
+}
+
+/// Fills in the objects, the custom documents and the problems of a model.
+pub fn classify(model: &mut Model) {
+    for error in &model.target.errors {
+        model.problems.push(Problem {
+            kind: ProblemKind::Rejected,
+            object: String::new(),
+            location: error.location.clone(),
+            message: error.message.clone(),
+        });
+    }
+    report_duplicates(model);
+    for index in 0..model.target.documents.len() {
+        if is_generated(model.document(index)) {
+            model.superseded.insert(index);
+        }
+        if model.superseded.contains(&index) {
+            continue;
+        }
+        let document = model.document(index);
+        let (api_version, kind) = (document.text("/apiVersion"), document.kind());
+        let result = match Kind::of_manifest(api_version, kind) {
+            Some(kind) => accept(model, index, kind),
+            None if api_version.is_empty() || kind.is_empty() => {
+                Err(Rejection { field: String::new(), message: "an object needs `kind` and `apiVersion`".to_owned() })
+            }
+            None => match api_versions::classify(api_version, kind, model.kubernetes_minor) {
+                Unserved::Invalid(message) => Err(Rejection { field: "apiVersion".to_owned(), message }),
+                Unserved::Unknown => {
+                    if runs_pods(document) {
+                        model.skip(index, "only Deployments, StatefulSets and DaemonSets are tested");
+                    }
+                    model.custom.push(index);
+                    Ok(())
+                }
+            },
+        };
+        if let Err(rejection) = result {
+            report(model, index, ProblemKind::Rejected, &rejection);
+            if runs_pods(model.document(index)) {
+                model.skip(index, "a cluster would reject it");
+            }
+        }
+    }
+}
+
+/// Reports the objects that are defined twice. As with `kubectl apply`, the last definition wins.
+fn report_duplicates(model: &mut Model) {
+    let Model { target, problems, superseded, .. } = model;
+    let mut latest = HashMap::new();
+    for (index, document) in target.documents.iter().enumerate().filter(|(_, document)| !document.name().is_empty()) {
+        let key = [document.group(), document.kind(), document.namespace_or(&target.namespace), document.name()];
+        let Some(earlier) = latest.insert(key, index) else { continue };
+        superseded.insert(earlier);
+        let earlier = &target.documents[earlier];
+        // Charts create a temporary copy of an object for their hooks.
+        if is_helm_hook(earlier) || is_helm_hook(document) {
+            continue;
+        }
+        let (kind, how) = match earlier.json == document.json {
+            true => (ProblemKind::Repetition, "identically"),
+            false => (ProblemKind::Conflict, "differently, and only this later definition is tested"),
+        };
+        problems.push(Problem {
+            kind,
+            object: document.title(),
+            location: document.location(""),
+            message: format!("duplicate definition: {} defines it {how}", earlier.location("")),
+        });
+    }
+}
+
+fn is_helm_hook(document: &Document) -> bool {
+    !document.text("/metadata/annotations/helm.sh~1hook").is_empty()
+}
+
+/// Whether a built-in controller created the object, such as the pods and ReplicaSets in `kubectl get all -o yaml`.
+fn is_generated(document: &Document) -> bool {
+    items(&document.json, "/metadata/ownerReferences").any(|owner| {
+        owner["controller"] == true && Kind::of_manifest(text(owner, "/apiVersion"), text(owner, "/kind")).is_some()
+    })
+}
+
+fn runs_pods(document: &Document) -> bool {
+    TESTED_KINDS.contains(&document.kind())
+        || INDIRECT_WORKLOADS.contains(&(document.group(), document.kind()))
+        || document.json.get("spec").is_some_and(has_containers)
+}
+
+fn has_containers(value: &Value) -> bool {
+    value.as_object().is_some_and(|fields| {
+        fields.get("containers").is_some_and(Value::is_array)
+            || fields.contains_key("image")
+            || fields.values().any(has_containers)
+    })
+}
+
+/// Validates an object as an apiserver would, and adds it to the model.
+fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> {
+    let document = model.document(index);
+    // A real cluster has accepted this object, and may have added fields that are newer than Squall.
+    let is_from_cluster = !manifest::meta(&document.json, "uid").is_empty();
+    let json = without_server_fields(&document.json);
+    let namespace = if kind.info().is_namespaced() { document.namespace_or(&model.target.namespace) } else { "" };
+    let namespace = namespace.to_owned();
+    if let Some(field) = decode::unknown_fields(kind, &json).into_iter().next().filter(|_| !is_from_cluster) {
+        let message =
+            decode::from_json(kind, json.clone(), FieldValidation::Strict).err().map(|error| error.to_string());
+        let rejection = Rejection { field, message: message.unwrap_or_default() };
+        if !matches!(model.target.kind, TargetKind::Chart { .. }) {
+            return Err(rejection);
+        }
+        let message = format!("unknown field {:?} has no effect, and strict validation rejects it", rejection.field);
+        report(model, index, ProblemKind::IgnoredField, &Rejection { message, ..rejection });
+    }
+    let decoded = decode::from_json(kind, json, FieldValidation::Ignore);
+    let mut object = decoded.map_err(|error| Rejection { field: String::new(), message: error.to_string() })?.object;
+    let metadata = object.meta_mut();
+    metadata.namespace.clone_from(&namespace);
+    if metadata.name.is_empty() && !metadata.generate_name.is_empty() {
+        metadata.name = format!("{}{index}", metadata.generate_name);
+    }
+    object.set_defaults();
+    object.prepare_create();
+    let mut errors = Errors::default();
+    meta::validate(kind, object.meta(), &mut errors);
+    object.validate(&mut errors);
+    if let Some(first) = errors.iter().next().filter(|_| !is_from_cluster) {
+        return Err(Rejection { field: first.cause().field, message: first.to_string() });
+    }
+    let (name, json) = (object.meta().name.clone(), without_server_fields(&object.to_json()));
+    model.objects.push(Object { document: index, kind, namespace, name, json });
+    Ok(())
+}
+
+fn without_server_fields(json: &Value) -> Value {
+    let mut json = json.clone();
+    if let Some(fields) = json.as_object_mut() {
+        fields.remove("status");
+    }
+    if let Some(metadata) = json.get_mut("metadata").and_then(Value::as_object_mut) {
+        metadata.retain(|name, _| !SERVER_FIELDS.contains(&name.as_str()));
+    }
+    json
+}
+
+fn report(model: &mut Model, index: usize, kind: ProblemKind, rejection: &Rejection) {
+    let document = model.document(index);
+    let parts = rejection.field.split(['.', '[', ']']).filter(|part| !part.is_empty());
+    let location = document.location(&parts.map(|part| format!("/{part}")).collect::<String>());
+    let problem = Problem { kind, object: document.title(), location, message: rejection.message.clone() };
+    model.problems.push(problem);
+}

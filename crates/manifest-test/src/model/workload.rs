@@ -1,0 +1,337 @@
+//! A Deployment, StatefulSet or DaemonSet, with what the rest of the manifests say about it.
+
+use std::collections::HashMap;
+
+use squall_api::core::v1::{Container, PodSpec, PodTemplateSpec};
+use squall_api::intstr::IntOrString;
+use squall_api::labels::Selector;
+use squall_api::limits::Limits;
+use squall_api::metav1::v1::LabelSelector;
+use squall_lab::scenario::Rolled;
+
+use super::permissions::Permissions;
+use super::settings::Settings;
+use super::{
+    Autoscaler, Context, Entry, Facts, MAX_WORKLOADS, Model, Object, Problem, ProblemKind, Program, Role, probe_port,
+    text,
+};
+
+/// The label of a node with its name.
+pub const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
+/// The label of a node with its zone.
+pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
+/// The taint of a node that does not respond.
+const UNREACHABLE_TAINT: &str = "node.kubernetes.io/unreachable";
+/// The longest title. Titles become parts of file names.
+const MAX_TITLE: usize = 100;
+
+/// A workload that is tested.
+#[derive(Debug, Clone)]
+pub struct Workload {
+    /// Its name in reports, which is unique in its target: `web`, or `web-shop-3` if others have its name.
+    pub title: String,
+    /// Its kind.
+    pub kind: Rolled,
+    /// The object, with Kubernetes' defaults.
+    pub object: Object,
+    /// The smallest number of pods that it runs: `spec.replicas`, or the minimum of its autoscaler.
+    pub replicas: i32,
+    /// `spec.replicas`, if the manifest sets it.
+    pub declared_replicas: Option<i32>,
+    /// `spec.selector`.
+    pub selector: LabelSelector,
+    /// Whether that selector also matches the pods of another object.
+    pub shares_selector: bool,
+    /// `spec.template`.
+    pub template: PodTemplateSpec,
+    /// How a new version replaces its pods.
+    pub strategy: Strategy,
+    /// `spec.minReadySeconds`.
+    pub min_ready_seconds: i32,
+    /// `spec.progressDeadlineSeconds` of a Deployment.
+    pub progress_deadline_seconds: Option<i32>,
+    /// What the user states about it.
+    pub facts: Facts,
+    /// The index of the container that serves its users and gets the new versions.
+    pub main: usize,
+    /// The indexes of the Services that select its pods.
+    pub services: Vec<usize>,
+    /// The indexes of the budgets that cover its pods.
+    pub budgets: Vec<usize>,
+    /// Its autoscaler.
+    pub autoscaler: Option<Autoscaler>,
+    /// Where its users reach it; `None` if it has none.
+    pub entry: Option<Entry>,
+    /// What its configuration reveals.
+    pub settings: Settings,
+    /// What its service account may do.
+    pub permissions: Permissions,
+    /// The indexes of the workloads that it connects to and that connect to no others: its databases and queues.
+    pub dependencies: Vec<usize>,
+    /// What kind of program it is.
+    pub role: Role,
+    /// Whether it is a data store that the user runs but does not develop, so that broken versions are not tried.
+    pub is_back_end: bool,
+}
+
+/// How a new version replaces the pods of a workload.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Strategy {
+    /// A Deployment replaces a few at a time.
+    Rolling {
+        /// `maxSurge`.
+        max_surge: IntOrString,
+        /// `maxUnavailable`.
+        max_unavailable: IntOrString,
+    },
+    /// A Deployment removes all before it creates new ones.
+    Recreate,
+    /// A StatefulSet or a DaemonSet replaces one after the other.
+    InPlace,
+    /// An operator does it: `OnDelete`, or a partition.
+    Manual,
+}
+
+/// The part of a cluster to which a workload is restricted.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Pin {
+    /// One node.
+    Node,
+    /// One zone.
+    Zone,
+}
+
+/// The part of a cluster in which only one pod of a workload can run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Exclusion {
+    /// A node: because of a host port, or of required anti-affinity.
+    Node,
+    /// A zone: because of required anti-affinity.
+    Zone,
+}
+
+/// Adds the workloads of a model's objects, and lists those that cannot be tested.
+pub fn collect(model: &mut Model, context: &Context) {
+    for index in 0..model.objects.len() {
+        let object = &model.objects[index];
+        let document = object.document;
+        let kind = match object.kind_name() {
+            "Deployment" => Rolled::Deployment,
+            "StatefulSet" => Rolled::StatefulSet,
+            "DaemonSet" => Rolled::DaemonSet,
+            "CronJob" | "Job" | "Pod" | "ReplicaSet" | "ReplicationController" => {
+                model.skip(document, "it has no rollouts, so it is only validated");
+                continue;
+            }
+            _ => continue,
+        };
+        match Workload::new(model, object, kind, context) {
+            Ok(workload) if workload.replicas == 0 => model.skip(document, "it has 0 replicas"),
+            Ok(workload) if workload.object.field("/spec/paused") => model.skip(document, "it is paused"),
+            Ok(workload) if workload.pod().containers.is_empty() => model.skip(document, "it has no containers"),
+            Ok(workload) => match workload.undeclared_probe_port() {
+                Some(message) => model.reject(document, "/spec/template/spec/containers", message),
+                None => model.workloads.push(workload),
+            },
+            Err(message) => model.reject(document, "/spec/template/metadata/annotations", message),
+        }
+    }
+    if model.workloads.len() > MAX_WORKLOADS {
+        let reason = format!("its target has more than {MAX_WORKLOADS} workloads, which is Squall's limit");
+        for workload in std::mem::take(&mut model.workloads) {
+            model.skip(workload.object.document, &reason);
+        }
+    }
+    make_titles_unique(&mut model.workloads);
+}
+
+fn make_titles_unique(workloads: &mut [Workload]) {
+    let mut counts: HashMap<String, usize> = HashMap::new();
+    workloads.iter().for_each(|workload| *counts.entry(workload.title.clone()).or_default() += 1);
+    for (index, workload) in workloads.iter_mut().enumerate() {
+        if counts[&workload.title] > 1 {
+            workload.title = format!("{}-{}-{index}", workload.title, workload.object.namespace);
+        }
+    }
+}
+
+impl Model {
+    /// Records that a workload cannot be tested because of a mistake in one of its fields.
+    pub(super) fn reject(&mut self, index: usize, pointer: &str, message: String) {
+        let document = self.document(index);
+        let (object, location) = (document.title(), document.location(pointer));
+        self.problems.push(Problem { kind: ProblemKind::Rejected, object, location, message });
+        self.skip(index, "it has a mistake, which is reported as an error");
+    }
+}
+
+impl Workload {
+    fn new(model: &Model, object: &Object, kind: Rolled, context: &Context) -> Result<Self, String> {
+        let template: PodTemplateSpec = object.field("/spec/template");
+        let qualified = format!("{}/{}", object.namespace, object.name);
+        let stated = context.facts.get(&qualified).or_else(|| context.facts.get(&object.name));
+        let facts = stated.cloned().unwrap_or_default().or(Facts::of_annotations(&template.metadata.annotations)?);
+        let declared = model.document(object.document).json.pointer("/spec/replicas").filter(|value| !value.is_null());
+        let replicas = object.field::<Option<i32>>("/spec/replicas").unwrap_or(1);
+        Ok(Self {
+            title: object.name.chars().take(MAX_TITLE).collect::<String>().trim_end_matches(['-', '.']).to_owned(),
+            kind,
+            object: object.clone(),
+            replicas,
+            declared_replicas: declared.map(|_| replicas),
+            selector: object.field("/spec/selector"),
+            shares_selector: false,
+            template,
+            strategy: Strategy::of(object, kind),
+            min_ready_seconds: object.field("/spec/minReadySeconds"),
+            progress_deadline_seconds: object.field("/spec/progressDeadlineSeconds"),
+            facts,
+            main: 0,
+            services: Vec::new(),
+            budgets: Vec::new(),
+            autoscaler: None,
+            entry: None,
+            settings: Settings::default(),
+            permissions: Permissions::default(),
+            dependencies: Vec::new(),
+            role: Role::Server,
+            is_back_end: false,
+        })
+    }
+
+    /// Describes a readiness or startup probe that can never succeed, because its port name means nothing in its container.
+    fn undeclared_probe_port(&self) -> Option<String> {
+        self.running_containers().find_map(|container| {
+            let mut ports =
+                container.readiness_probe.iter().chain(&container.startup_probe).filter_map(|probe| probe_port(probe));
+            let is_undeclared = |name: &str| !container.ports.iter().any(|port| port.name == name);
+            let name = ports.find(|port| port.as_str().is_some_and(is_undeclared))?;
+            Some(format!(
+                "container {} never becomes ready: it is probed on port \"{name}\", which it does not declare",
+                container.name
+            ))
+        })
+    }
+
+    /// Returns the specification of its pods.
+    #[must_use]
+    pub fn pod(&self) -> &PodSpec {
+        &self.template.spec
+    }
+
+    /// Returns the container that serves its users and gets the new versions.
+    #[must_use]
+    pub fn container(&self) -> &Container {
+        &self.pod().containers[self.main]
+    }
+
+    /// Returns the containers that run as long as the pod: the ordinary ones and the native sidecars.
+    pub fn running_containers(&self) -> impl Iterator<Item = &Container> {
+        let sidecars = self.pod().init_containers.iter().filter(|container| container.restart_policy.is_some());
+        self.pod().containers.iter().chain(sidecars)
+    }
+
+    /// Returns the real program of its main container.
+    #[must_use]
+    pub fn program(&self) -> Option<Program> {
+        self.facts.process.clone().or_else(|| Program::of_image(&self.container().image))
+    }
+
+    /// Whether its pods elect a leader, going by its settings or else by its permissions.
+    #[must_use]
+    pub fn elects_leader(&self) -> bool {
+        self.settings.leader_election.unwrap_or(self.permissions.holds_leases)
+    }
+
+    /// Returns the limits of a rolling Deployment.
+    #[must_use]
+    pub fn limits(&self) -> Option<Limits> {
+        let Strategy::Rolling { max_surge, max_unavailable } = &self.strategy else { return None };
+        Some(Limits::resolve(self.replicas, max_surge, max_unavailable))
+    }
+
+    /// Returns `terminationGracePeriodSeconds`.
+    #[must_use]
+    pub fn grace_seconds(&self) -> i64 {
+        self.pod().termination_grace_period_seconds.unwrap_or(30)
+    }
+
+    /// Whether a label selector matches its pods.
+    #[must_use]
+    pub fn is_selected_by(&self, selector: Option<&LabelSelector>) -> bool {
+        Selector::from_label_selector(selector).is_some_and(|selector| selector.matches(&self.template.metadata.labels))
+    }
+
+    /// Returns the names of the claims that all of its pods share.
+    pub fn claims(&self) -> impl Iterator<Item = &str> {
+        let claims =
+            self.pod().volumes.iter().filter_map(|volume| volume.volume_source.persistent_volume_claim.as_ref());
+        claims.map(|claim| claim.claim_name.as_str())
+    }
+
+    /// Returns the one node or zone in which its pods must run.
+    #[must_use]
+    pub fn pin(&self) -> Option<Pin> {
+        let pod = self.pod();
+        let affinity = pod.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
+        let required =
+            affinity.and_then(|affinity| affinity.required_during_scheduling_ignored_during_execution.as_ref());
+        // Several terms are alternatives.
+        let terms = required.map(|required| required.node_selector_terms.as_slice()).filter(|terms| terms.len() == 1);
+        let expressions = terms.into_iter().flatten().flat_map(|term| &term.match_expressions);
+        let single = expressions.filter(|expression| expression.operator == "In" && expression.values.len() == 1);
+        let keys: Vec<&String> = pod.node_selector.keys().chain(single.map(|expression| &expression.key)).collect();
+        if !pod.node_name.is_empty() || keys.iter().any(|key| *key == HOSTNAME_LABEL) {
+            return Some(Pin::Node);
+        }
+        keys.iter().any(|key| is_zone_label(key)).then_some(Pin::Zone)
+    }
+
+    /// Returns where no two of its pods can run together.
+    #[must_use]
+    pub fn exclusion(&self) -> Option<Exclusion> {
+        let pod = self.pod();
+        let anti_affinity = pod.affinity.as_ref().and_then(|affinity| affinity.pod_anti_affinity.as_ref());
+        let required =
+            anti_affinity.into_iter().flat_map(|anti| &anti.required_during_scheduling_ignored_during_execution);
+        let own: Vec<_> = required.filter(|term| self.is_selected_by(term.label_selector.as_ref())).collect();
+        if own.iter().any(|term| is_zone_label(&term.topology_key)) {
+            return Some(Exclusion::Zone);
+        }
+        let mut ports = self.running_containers().flat_map(|container| &container.ports);
+        (!own.is_empty() || ports.any(|port| port.host_port != 0 || pod.host_network)).then_some(Exclusion::Node)
+    }
+
+    /// Returns the index of the toleration that keeps its pods on a dead node, and for how many seconds; `None` for ever.
+    #[must_use]
+    pub fn dead_node_toleration(&self) -> Option<(usize, Option<i64>)> {
+        // Kubernetes uses the first toleration that matches a taint.
+        let mut tolerations = self.pod().tolerations.iter().enumerate();
+        let found = tolerations.find(|(_, toleration)| {
+            ["", UNREACHABLE_TAINT].contains(&toleration.key.as_str())
+                && ["", "NoExecute"].contains(&&*toleration.effect)
+        });
+        found.map(|(index, toleration)| (index, toleration.toleration_seconds))
+    }
+}
+
+/// Whether a node label names a zone, in its current or its deprecated form.
+#[must_use]
+pub fn is_zone_label(key: &str) -> bool {
+    key.ends_with("/zone")
+}
+
+impl Strategy {
+    fn of(object: &Object, kind: Rolled) -> Self {
+        let partition: i32 = object.field("/spec/updateStrategy/rollingUpdate/partition");
+        match kind {
+            Rolled::Deployment if text(&object.json, "/spec/strategy/type") == "Recreate" => Self::Recreate,
+            Rolled::Deployment => Self::Rolling {
+                max_surge: object.field("/spec/strategy/rollingUpdate/maxSurge"),
+                max_unavailable: object.field("/spec/strategy/rollingUpdate/maxUnavailable"),
+            },
+            _ if partition > 0 || text(&object.json, "/spec/updateStrategy/type") == "OnDelete" => Self::Manual,
+            Rolled::StatefulSet | Rolled::DaemonSet => Self::InPlace,
+        }
+    }
+}

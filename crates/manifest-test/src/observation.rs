@@ -1,0 +1,362 @@
+//! Reads from the record of a run what happened to each workload in each check.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Range;
+use std::time::Duration;
+
+use serde::Serialize;
+use squall_api::core::v1::Pod;
+use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_lab::scenario::{ALL_NODES, Step};
+use squall_lab::stage::{ProgramLog, Record};
+use squall_referee::evidence::{ArmRecord, Blocker, Breaker, FailedRequest, Obstacle};
+use squall_referee::history::{Fate, History, Subject};
+use squall_referee::verdict::Outcome;
+
+use crate::check::Check;
+use crate::model::{Model, Workload};
+use crate::plan::{Plan, WORKLOAD_ANNOTATION, Window, WorkloadArm, ZONES, has_impossible_request, node_name};
+
+/// What some runs have shown about one workload.
+#[derive(Debug, Clone, Default)]
+pub struct Behavior {
+    /// Why no check could begin.
+    pub start_failure: Option<StartFailure>,
+    /// What happened in each check.
+    pub observations: BTreeMap<Check, Observation>,
+    /// What happened in the checks that were repeated with clients that retry.
+    pub with_retries: BTreeMap<Check, Observation>,
+}
+
+/// Why a workload never reached its first check.
+#[derive(Debug, Clone)]
+pub enum StartFailure {
+    /// Its pods did not become ready.
+    NotReady(Obstacle),
+    /// Its real program is ready but its Service does not respond.
+    NoResponse(String),
+}
+
+/// What happened to a workload in a check.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct Observation {
+    /// The number of requests.
+    pub requests: usize,
+    /// The causes of the failed ones, the most frequent first.
+    pub causes: Vec<Cause>,
+    /// What kept a step from finishing.
+    pub stall: Option<Obstacle>,
+    /// Whether a drain of one node gave up on evicting one of its pods.
+    pub eviction_refused: bool,
+    /// Whether its Deployment reported `ProgressDeadlineExceeded`.
+    pub deadline_exceeded: bool,
+    /// Whether it had several pods, all on one node or all in the zone that failed.
+    pub is_concentrated: bool,
+    /// The number of its ready pods at the start.
+    pub pods: usize,
+    /// The smallest number of those same pods that were ready afterwards.
+    pub surviving_pods: usize,
+    /// By how many pods it ended below its peak.
+    pub shrunk: usize,
+    /// The number of container restarts.
+    pub restarts: usize,
+    /// Where the check is in the record.
+    pub evidence: Evidence,
+}
+
+/// What broke some requests.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Cause {
+    /// The kind of cause.
+    pub breaker: Breaker,
+    /// The number of requests.
+    pub lost: usize,
+    /// A description of what broke the first of them.
+    pub first: String,
+    /// The error that its client saw.
+    pub error: String,
+    /// When that was in the run.
+    #[serde(with = "squall_api::duration")]
+    pub at: Duration,
+    /// The last log lines of the pod that lost it, if that runs a real program.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub log: Vec<String>,
+}
+
+/// The part of a run that an observation comes from.
+#[derive(Debug, Clone, Default, PartialEq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Evidence {
+    /// The number of the run, from 1 on.
+    pub run: usize,
+    /// The first and the last revision of the store.
+    pub revisions: [u64; 2],
+    /// The start, since the start of the run.
+    #[serde(with = "squall_api::duration")]
+    pub from: Duration,
+    /// The end.
+    #[serde(with = "squall_api::duration")]
+    pub to: Duration,
+}
+
+/// What one run has shown.
+#[derive(Debug, Default)]
+pub struct RunResult {
+    /// The behavior of each observed workload, by index.
+    pub behaviors: BTreeMap<usize, Behavior>,
+    /// What went wrong in the lab, as opposed to the manifests.
+    pub warnings: Vec<String>,
+}
+
+impl Observation {
+    /// Returns the number of failed requests.
+    #[must_use]
+    pub fn lost(&self) -> usize {
+        self.causes.iter().map(|cause| cause.lost).sum()
+    }
+
+    /// Returns the number of requests that failed for one kind of cause.
+    #[must_use]
+    pub fn lost_to(&self, breaker: Breaker) -> usize {
+        self.causes.iter().find(|cause| cause.breaker == breaker).map_or(0, |cause| cause.lost)
+    }
+}
+
+/// Reads the record of the run with a number.
+#[must_use]
+pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
+    let doubts = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
+    let mut result = RunResult { warnings: doubts.map(|reason| reason.text.clone()).collect(), ..RunResult::default() };
+    for (planned, arm) in plan.scenario.arms.iter().zip(&record.arms).take(plan.namespace_arms) {
+        let commands = planned.steps.iter().zip(&arm.steps).filter(|(step, _)| matches!(step, Step::Ctl(_)));
+        result.warnings.extend(commands.filter_map(|(_, step)| step.missed.clone()));
+        result.warnings.extend(arm.stopped.iter().map(|problem| format!("the test cluster failed: {problem}")));
+    }
+    let is_reliable = result.warnings.is_empty();
+    let mut timelines = Timeline::of_all(&record.history);
+    for marks in &plan.workloads {
+        let workload = &model.workloads[marks.workload];
+        let arm = &record.arms[marks.arm];
+        let timeline = timelines.remove(workload.title.as_str()).unwrap_or_default();
+        let reader = Reader { plan, record, arm, timeline, run };
+        let observations = marks.windows.iter().filter_map(|window| Some((window.check, reader.observe(*window)?)));
+        let mut behavior = Behavior { observations: observations.collect(), ..Behavior::default() };
+        if let Some(problem) = &arm.stopped {
+            behavior.start_failure = start_failure(workload, marks, arm).filter(|_| is_reliable);
+            if behavior.start_failure.is_none() {
+                result.warnings.push(format!("some checks did not run for {}: {problem}", workload.title));
+            }
+        }
+        result.behaviors.insert(marks.workload, behavior);
+    }
+    result
+}
+
+/// Returns why a workload did not start, if that can be the fault of its manifests or its program.
+fn start_failure(workload: &Workload, marks: &WorkloadArm, arm: &ArmRecord) -> Option<StartFailure> {
+    let last = arm.steps.last().filter(|_| arm.steps.len() <= marks.setup_steps)?;
+    let is_real = workload.program().is_some();
+    match &last.obstacle {
+        Some(obstacle) => (is_real || obstacle.blocker.is_some()).then(|| StartFailure::NotReady(obstacle.clone())),
+        None => arm.stopped.as_ref().filter(|_| is_real).map(|problem| StartFailure::NoResponse(problem.text.clone())),
+    }
+}
+
+impl StartFailure {
+    /// Whether the test cluster has no node for pods that a larger cluster may have one for.
+    #[must_use]
+    pub fn is_lab_limit(&self, workload: &Workload) -> bool {
+        let is_unschedulable =
+            matches!(self, Self::NotReady(obstacle) if obstacle.blocker == Some(Blocker::Unschedulable));
+        is_unschedulable && !has_impossible_request(workload)
+    }
+}
+
+/// Describes a kind of cause of failed requests.
+#[must_use]
+pub const fn describe_breaker(breaker: Breaker) -> &'static str {
+    match breaker {
+        Breaker::EarlyEnd => "pods exit while nodes still send them requests",
+        Breaker::EarlyStart => "new pods get requests before they listen",
+        Breaker::Crash => "pods get requests while their program restarts",
+        Breaker::BadAnswer => "pods are ready and respond with errors",
+        Breaker::Gap => "the Service has no ready pod for a while",
+        Breaker::Fault => "a dead node's pods get requests until it is marked as not ready",
+        Breaker::Unknown => "the cause is unknown",
+    }
+}
+
+/// The pods of a workload over time.
+#[derive(Default)]
+struct Timeline {
+    /// The pods that are not terminating, by name, from each moment on.
+    states: Vec<(Duration, BTreeMap<String, PodState>)>,
+    /// When its Deployment reported `ProgressDeadlineExceeded`.
+    deadlines: Vec<Duration>,
+    /// When one of its containers was restarted.
+    restarts: Vec<Duration>,
+}
+
+#[derive(Clone, PartialEq)]
+struct PodState {
+    uid: String,
+    node: String,
+    is_ready: bool,
+    restarts: i32,
+}
+
+impl Timeline {
+    /// Returns the timeline of each workload, by title.
+    fn of_all(history: &History) -> HashMap<&str, Self> {
+        let mut timelines: HashMap<&str, Self> = HashMap::new();
+        for change in &history.changes {
+            match &change.subject {
+                Subject::Pod(pod) => {
+                    let Some(title) = pod.metadata.annotations.get(WORKLOAD_ANNOTATION) else { continue };
+                    timelines.entry(title).or_default().record(pod, change.fate, change.at);
+                }
+                Subject::Deployment(deployment) => {
+                    let Some(title) = deployment.spec.template.metadata.annotations.get(WORKLOAD_ANNOTATION) else {
+                        continue;
+                    };
+                    let is_late = deployment
+                        .status
+                        .conditions
+                        .iter()
+                        .any(|condition| condition.reason == "ProgressDeadlineExceeded");
+                    timelines.entry(title).or_default().deadlines.extend(is_late.then_some(change.at));
+                }
+                _ => {}
+            }
+        }
+        timelines
+    }
+
+    fn record(&mut self, pod: &Pod, fate: Fate, at: Duration) {
+        let mut pods = self.at(Duration::MAX).clone();
+        let before = pods.remove(&pod.metadata.name);
+        if fate != Fate::Removed && is_pod_active(pod) {
+            let restarts = pod.status.container_statuses.iter().map(|container| container.restart_count).sum();
+            self.restarts.extend(before.is_some_and(|before| before.restarts < restarts).then_some(at));
+            let state = PodState {
+                uid: pod.metadata.uid.clone(),
+                node: pod.spec.node_name.clone(),
+                is_ready: is_pod_ready(pod),
+                restarts,
+            };
+            pods.insert(pod.metadata.name.clone(), state);
+        }
+        self.states.push((at, pods));
+    }
+
+    fn at(&self, moment: Duration) -> &BTreeMap<String, PodState> {
+        static NONE: BTreeMap<String, PodState> = BTreeMap::new();
+        self.states.iter().rev().find(|(at, _)| *at <= moment).map_or(&NONE, |(_, pods)| pods)
+    }
+}
+
+/// Reads the observations of one workload.
+struct Reader<'a> {
+    plan: &'a Plan,
+    record: &'a Record,
+    arm: &'a ArmRecord,
+    timeline: Timeline,
+    run: usize,
+}
+
+impl Reader<'_> {
+    /// Returns what happened in a check; `None` if the arm did not get to its end.
+    fn observe(&self, window: Window) -> Option<Observation> {
+        let steps = self.arm.steps.get(window.start..=window.end)?;
+        let span = steps.first()?.to..steps.last()?.to;
+        let ready = |pods: &BTreeMap<String, PodState>| -> Vec<PodState> {
+            pods.values().filter(|pod| pod.is_ready).cloned().collect()
+        };
+        let original = ready(self.timeline.at(span.start));
+        let later = self.timeline.states.iter().filter(|(at, _)| span.contains(at));
+        let states: Vec<Vec<PodState>> =
+            [original.clone()].into_iter().chain(later.map(|(_, pods)| ready(pods))).collect();
+        let survivors =
+            |state: &Vec<PodState>| state.iter().filter(|pod| original.iter().any(|old| old.uid == pod.uid)).count();
+        let peak = states.iter().map(Vec::len).max().unwrap_or(0);
+        let failures = self.arm.requests.failures.iter().filter(|failure| span.contains(&failure.at));
+        let changes = self.record.history.changes.iter().filter(|change| span.contains(&change.at));
+        let revisions = changes.map(|change| change.revision);
+        Some(Observation {
+            requests: self.arm.requests.all.iter().filter(|request| span.contains(&request.at)).count(),
+            causes: causes(failures, &self.record.logs),
+            stall: steps.iter().find_map(|step| step.obstacle.clone()),
+            eviction_refused: self.is_eviction_refused(&span),
+            deadline_exceeded: self.timeline.deadlines.iter().any(|at| span.contains(at)),
+            is_concentrated: is_concentrated(&original, window.check),
+            pods: original.len(),
+            surviving_pods: states.iter().map(survivors).min().unwrap_or(0),
+            shrunk: peak.saturating_sub(states.last().map_or(0, Vec::len)),
+            restarts: self.timeline.restarts.iter().filter(|at| span.contains(*at)).count(),
+            evidence: Evidence {
+                run: self.run,
+                revisions: [revisions.clone().min().unwrap_or(0), revisions.max().unwrap_or(0)],
+                from: span.start,
+                to: span.end,
+            },
+        })
+    }
+
+    /// Whether a drain timed out while a pod on its node was not even terminating. A slow shutdown does not count.
+    fn is_eviction_refused(&self, span: &Range<Duration>) -> bool {
+        let arms = self.plan.scenario.arms.iter().zip(&self.record.arms).take(self.plan.namespace_arms);
+        let own = arms.filter(|(_, arm)| arm.namespace() == self.arm.namespace());
+        own.flat_map(|(planned, arm)| planned.steps.iter().zip(&arm.steps)).any(|(step, record)| {
+            // A budget is meant to slow down a drain of all nodes at once.
+            let Step::Drain(drain) = step else { return false };
+            let has_timed_out = drain.node != ALL_NODES && record.missed.is_some() && span.contains(&record.to);
+            has_timed_out && self.timeline.at(record.to).values().any(|pod| pod.node == drain.node)
+        })
+    }
+}
+
+fn is_concentrated(pods: &[PodState], check: Check) -> bool {
+    let nodes: BTreeSet<&str> = pods.iter().map(|pod| pod.node.as_str()).collect();
+    let in_failed_zone =
+        |node: &&str| ZONES.iter().enumerate().any(|(index, zone)| *zone == ZONES[0] && node_name(index) == *node);
+    pods.len() > 1 && if check == Check::Zone { nodes.iter().all(in_failed_zone) } else { nodes.len() == 1 }
+}
+
+/// Groups failed requests by the kind of their cause.
+fn causes<'a>(failures: impl Iterator<Item = &'a FailedRequest>, logs: &[ProgramLog]) -> Vec<Cause> {
+    let mut causes: BTreeMap<Breaker, Cause> = BTreeMap::new();
+    for failure in failures {
+        let cause = causes.entry(failure.breaker).or_insert_with(|| Cause {
+            breaker: failure.breaker,
+            lost: 0,
+            first: failure.charged_to.clone(),
+            error: failure.error.clone(),
+            at: failure.at,
+            log: ProgramLog::until(logs, failure),
+        });
+        cause.lost += 1;
+    }
+    let mut causes: Vec<Cause> = causes.into_values().collect();
+    causes.sort_by_key(|cause| std::cmp::Reverse(cause.lost));
+    causes
+}
+
+#[cfg(test)]
+pub mod fixtures {
+    //! Observations for the tests of other modules.
+
+    use super::*;
+
+    /// Returns an observation of 1,000 requests, of which some failed.
+    pub fn losing(breaker: Breaker, lost: usize) -> Observation {
+        let cause =
+            Cause { breaker, lost, first: String::new(), error: String::new(), at: Duration::ZERO, log: Vec::new() };
+        Observation { requests: 1_000, causes: Vec::from_iter((lost > 0).then_some(cause)), ..Observation::default() }
+    }
+
+    /// Returns a behavior with some observations.
+    pub fn behavior(observations: impl IntoIterator<Item = (Check, Observation)>) -> Behavior {
+        Behavior { observations: observations.into_iter().collect(), ..Behavior::default() }
+    }
+}

@@ -1,0 +1,100 @@
+//! The simulated images of the workloads: the current version of each, and the versions that the checks roll out.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::{Map, Value, json};
+use squall_api::duration;
+
+use super::Batch;
+use super::timing::{lab_seconds, lab_time};
+use crate::check::Check;
+use crate::model::{Model, Program, Shutdown, Workload, images};
+
+/// The image of every other long-running container of a pod.
+pub const SIDECAR: &str = "squall.test/other/sidecar:current";
+/// The image of a container that runs a trivial command, or none, and exits.
+pub const TASK: &str = "squall.test/other/task:current";
+/// The tag of the version that is deployed first.
+pub const CURRENT: &str = "current";
+/// How many seconds an app is assumed to take until it listens.
+const START_SECONDS: u64 = 1;
+/// The same for a new version without a readiness probe. A start as short as the delay of the nodes would lose requests in
+/// one run and none in the next.
+const UNPROBED_START_SECONDS: u64 = 3;
+/// How many seconds the slow version takes until it listens.
+pub const SLOW_START_SECONDS: u64 = 40;
+/// How many seconds the crashing version runs.
+const CRASH_SECONDS: u64 = 8;
+/// How many seconds the first pull on a node takes.
+const PULL_SECONDS: u64 = 3;
+
+/// Returns the image of a workload with a tag.
+pub fn name(workload: &Workload, tag: &str) -> String {
+    format!("squall.test/{}:{tag}", workload.title)
+}
+
+/// Returns the image that a check rolls out. No catalogue has the tag `not-found`.
+pub fn of_check(workload: &Workload, check: Check) -> String {
+    name(workload, if check == Check::NoImage { "not-found" } else { check.name() })
+}
+
+/// Returns the entries of the image catalogue.
+pub fn catalogue(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String, Value>> {
+    let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
+    // These programs have passed the policy, which may allow more than the runtime would for an image without an entry.
+    let named: BTreeSet<&str> =
+        model.objects.iter().filter(|_| !model.programs.is_empty()).flat_map(|object| images(&object.json)).collect();
+    entries.extend(
+        named.into_iter().filter_map(|image| Some(json!({"name": image, "process": Program::of_image(image)?}))),
+    );
+    for workload in batch.workloads(model) {
+        entries.push(entry(workload, None));
+        entries
+            .extend(checks.iter().filter(|check| **check != Check::NoImage).map(|check| entry(workload, Some(*check))));
+    }
+    entries.into_iter().filter_map(|entry| entry.as_object().cloned()).collect()
+}
+
+/// Returns the entry for the version that a check rolls out, or for the current version.
+fn entry(workload: &Workload, check: Option<Check>) -> Value {
+    let tag = check.map_or(CURRENT, Check::name);
+    let is_broken = matches!(check, Some(Check::NeverReady | Check::Crash | Check::Errors | Check::SlowStart));
+    // The user has no broken build of a real program, so a simulated one stands in for it.
+    if let Some(program) = workload.program().filter(|_| !is_broken) {
+        return json!({"name": name(workload, tag), "process": program});
+    }
+    let facts = &workload.facts;
+    let is_unprobed = check.is_some() && workload.container().readiness_probe.is_none();
+    let assumed_start = Duration::from_secs(if is_unprobed { UNPROBED_START_SECONDS } else { START_SECONDS });
+    let usual_start = facts.starts_in.unwrap_or(assumed_start);
+    let start = match check {
+        Some(Check::NeverReady) => Duration::from_secs(10 * 60 * 60),
+        Some(Check::SlowStart) => usual_start.max(Duration::from_secs(SLOW_START_SECONDS)),
+        _ => usual_start,
+    };
+    let assumed_shutdown = if workload.settings.delays_shutdown { Shutdown::Drain } else { Shutdown::Immediate };
+    let mut entry = json!({
+        "name": name(workload, tag),
+        "pullTime": duration::format(lab_seconds(PULL_SECONDS)),
+        "startTime": duration::format(lab_time(start)),
+        // A request takes as long as it takes, whatever the speed of the cluster.
+        "answerTime": duration::format(facts.answers_in.unwrap_or_default()),
+        "answer": {"status": 200, "body": format!("This is {tag} running in pod {{pod}}\n")},
+        "shutdown": facts.on_sigterm.unwrap_or(assumed_shutdown),
+        "probesNeed": facts.probes_need,
+    });
+    match check {
+        Some(Check::Crash) => {
+            entry["exitAfter"] = duration::format(lab_seconds(CRASH_SECONDS)).into();
+            entry["exitCode"] = 1.into();
+        }
+        Some(Check::Errors) => {
+            entry["failAfterRequests"] = 0.into();
+            entry["failure"] = json!({"status": 500, "body": "pod {pod} fails"});
+            entry["sparesProbes"] = true.into();
+        }
+        _ => {}
+    }
+    entry
+}

@@ -1,0 +1,173 @@
+//! Turns a model and some checks into a [`Scenario`] for the lab.
+//!
+//! The lab does not deploy the user's objects as they are. `pods` replaces each container by a simulated one and removes
+//! what only the user's cluster can provide, `size` shrinks large workloads, and `objects` adds what the manifests take for
+//! granted. `images` describes the versions of each app, `timing` derives timeouts, and `steps` has the steps of each check.
+
+mod images;
+mod objects;
+mod pods;
+mod size;
+mod steps;
+mod timing;
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::time::Duration;
+
+use squall_lab::scenario::{Arm, Images, Scenario, Shape};
+
+pub use objects::assumptions;
+pub use pods::{WORKLOAD_ANNOTATION, has_impossible_request};
+pub use size::tested_replicas;
+pub use timing::real_time;
+
+use crate::check::Check;
+use crate::model::{Model, Workload};
+
+/// The zone of each node. The first zone has two nodes.
+pub const ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
+/// The number of workloads on one cluster, apart from their dependencies.
+const BATCH_SIZE: usize = 12;
+/// The limit of a whole scenario. Each step has its own timeout, so this is only a safety net.
+const SCENARIO_LIMIT: Duration = Duration::from_secs(60 * 60);
+/// How long the cluster may take to recover after the last check.
+const SETTLE_TIME: Duration = Duration::from_secs(20);
+
+/// Workloads of one target that share a cluster.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Batch {
+    /// The indexes of the workloads that are observed.
+    pub observed: BTreeSet<usize>,
+    /// The indexes of all that are deployed: the observed ones and those that affect them.
+    pub deployed: BTreeSet<usize>,
+}
+
+/// How the cluster of a run differs from the usual one.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Variant {
+    /// It does not.
+    #[default]
+    Usual,
+    /// A refused connection is retried at another pod, as some ingress controllers do.
+    Retries,
+    /// It has an additional tainted node, like a control-plane node.
+    TaintedNode,
+}
+
+/// A scenario, its files, and the meaning of its steps.
+#[derive(Debug, Clone)]
+pub struct Plan {
+    /// The scenario. Its directory is not set.
+    pub scenario: Scenario,
+    /// The files that its commands use, by name.
+    pub files: BTreeMap<String, String>,
+    /// The arms of the observed workloads.
+    pub workloads: Vec<WorkloadArm>,
+    /// The number of arms at the start of the scenario that set up the namespaces and inject the faults.
+    pub namespace_arms: usize,
+}
+
+/// The arm that sends requests to a workload and rolls it out.
+#[derive(Debug, Clone)]
+pub struct WorkloadArm {
+    /// The index of the workload.
+    pub workload: usize,
+    /// The index of the arm in the scenario.
+    pub arm: usize,
+    /// The steps of each check that applies to the workload.
+    pub windows: Vec<Window>,
+    /// The number of steps before the first check.
+    pub setup_steps: usize,
+}
+
+/// The steps of a check in a [`WorkloadArm`], as indexes.
+#[derive(Debug, Clone, Copy)]
+pub struct Window {
+    /// The check.
+    pub check: Check,
+    /// The barrier at whose end the check starts.
+    pub start: usize,
+    /// The last step, after the workload has recovered.
+    pub end: usize,
+}
+
+/// Splits the workloads of a model into batches. Real programs may need any other workload, so they are never split.
+#[must_use]
+pub fn batches(model: &Model) -> Vec<Batch> {
+    let indexes: Vec<usize> = (0..model.workloads.len()).collect();
+    let size = if model.programs.is_empty() { BATCH_SIZE } else { indexes.len().max(1) };
+    indexes.chunks(size).map(|observed| Batch::of(model, observed.iter().copied().collect())).collect()
+}
+
+impl Batch {
+    /// Returns the batch that observes some workloads. Those that share a budget or a Service with them are deployed too.
+    #[must_use]
+    pub fn of(model: &Model, observed: BTreeSet<usize>) -> Self {
+        let related = observed.iter().map(|index| &model.workloads[*index]).flat_map(|workload| {
+            let covered = workload.budgets.iter().flat_map(|budget| &model.budgets[*budget].workloads);
+            let services = workload.entry.iter().flat_map(|entry| &model.services[entry.service].workloads);
+            workload.dependencies.iter().chain(covered).chain(services).take(BATCH_SIZE)
+        });
+        let deployed = match model.programs.is_empty() {
+            true => observed.iter().chain(related).copied().collect(),
+            false => (0..model.workloads.len()).collect(),
+        };
+        Self { observed, deployed }
+    }
+
+    /// Returns those of the checks that apply to an observed workload.
+    #[must_use]
+    pub fn applicable(&self, model: &Model, checks: &[Check]) -> Vec<Check> {
+        let applies = |check: &Check| self.observed.iter().any(|index| check.applies(model, &model.workloads[*index]));
+        checks.iter().copied().filter(applies).collect()
+    }
+
+    fn workloads<'a>(&'a self, model: &'a Model) -> impl Iterator<Item = &'a Workload> + Clone {
+        self.deployed.iter().map(|index| &model.workloads[*index])
+    }
+}
+
+impl Plan {
+    /// Plans to deploy a batch and to run the checks on it, one after the other.
+    #[must_use]
+    pub fn new(model: &Model, batch: &Batch, checks: &[Check], variant: Variant) -> Self {
+        let deployment = objects::Deployment::new(model, batch);
+        let script = steps::Script { model, batch, checks, variant, deployment: &deployment };
+        let mut arms: Vec<Arm> = script.namespace_arms();
+        let namespace_arms = arms.len();
+        let mut workloads = Vec::new();
+        for index in &batch.deployed {
+            let (arm, marks) = script.workload_arm(*index, arms.len());
+            workloads.extend(batch.observed.contains(index).then_some(marks));
+            arms.push(arm);
+        }
+        let describe = |text: fn(Check) -> &'static str| checks.iter().copied().map(text).collect::<Vec<_>>();
+        let scenario = Scenario {
+            name: describe(Check::name).join("-"),
+            title: describe(Check::title).join("; "),
+            explain: describe(Check::description).join(" "),
+            cluster: Shape {
+                links: false,
+                nodes: ZONES.len() + usize::from(variant == Variant::TaintedNode),
+                late_services: true,
+                retry_backends: variant == Variant::Retries,
+                ..Shape::default()
+            },
+            limit: SCENARIO_LIMIT,
+            settle: SETTLE_TIME,
+            mutant: None,
+            arms,
+            faults_may_miss: false,
+            images: Some(Images::Inline(images::catalogue(model, batch, checks))),
+            folder: PathBuf::new(),
+        };
+        Self { scenario, files: deployment.files, workloads, namespace_arms }
+    }
+}
+
+/// Returns the name of a node by its index.
+#[must_use]
+pub fn node_name(index: usize) -> String {
+    format!("node-{index}")
+}

@@ -1,0 +1,348 @@
+//! Chooses the objects that the test cluster gets, and adds those that the manifests refer to without defining them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::{Map, Value, json};
+use squall_api::core::v1::Volume;
+use squall_api::manifest;
+use squall_lab::scenario::Rolled;
+
+use super::size::{self, tested_replicas};
+use super::{Batch, pods, timing};
+use crate::model::{Budget, Model, Object, PreStop, Service, Workload, items, text};
+
+/// The file with the objects that are in no namespace.
+pub const CLUSTER_FILE: &str = "cluster.yaml";
+/// The file with the admission webhooks, which only the check `webhook` applies.
+pub const WEBHOOKS_FILE: &str = "webhooks.yaml";
+/// The kinds that decide whether a pod is admitted.
+const ADMISSION_KINDS: [&str; 3] = ["Namespace", "LimitRange", "ResourceQuota"];
+/// The kinds that pods refer to.
+const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"];
+/// The kinds that only a real program can notice.
+const PROGRAM_KINDS: [&str; 8] =
+    ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
+/// The objects that every namespace gets from its controllers.
+const AUTOMATIC: [[&str; 2]; 3] =
+    [["ConfigMap", "kube-root-ca.crt"], ["Service", "kubernetes"], ["ServiceAccount", "default"]];
+
+/// The manifests for the test cluster.
+pub struct Deployment {
+    /// The files, by name.
+    pub files: BTreeMap<String, String>,
+    /// The namespaces that have a file.
+    pub namespaces: BTreeSet<String>,
+}
+
+/// An object that a pod refers to.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Reference {
+    kind: &'static str,
+    namespace: String,
+    name: String,
+}
+
+/// The objects that pods refer to, each with the keys that they need.
+type References = BTreeMap<Reference, BTreeSet<String>>;
+
+/// Returns the name of the file with the objects of a namespace.
+pub fn namespace_file(namespace: &str) -> String {
+    format!("in-{namespace}.yaml")
+}
+
+/// Returns the name of the file that applies an autoscaled workload again.
+pub fn workload_file(workload: &Workload) -> String {
+    format!("workload-{}.yaml", workload.title)
+}
+
+impl Deployment {
+    /// Returns the manifests of a batch.
+    pub fn new(model: &Model, batch: &Batch) -> Self {
+        let workloads: Vec<Value> = batch.workloads(model).map(|workload| lab_workload(model, workload)).collect();
+        let mut objects = supporting_objects(model, batch, &workloads);
+        let is_whole = !model.programs.is_empty();
+        let services: BTreeSet<usize> = match is_whole {
+            true => (0..model.services.len()).collect(),
+            false => batch.workloads(model).flat_map(|workload| workload.services.iter().copied()).collect(),
+        };
+        objects.extend(services.iter().map(|index| lab_service(&model.services[*index])));
+        // Kubernetes refuses to evict a pod with several budgets. A rule reports that, and the drain goes on with one.
+        let budgets: BTreeSet<usize> =
+            batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
+        let budgets = budgets.iter().map(|index| (index, &model.budgets[*index]));
+        let first = budgets.filter(|(index, budget)| {
+            budget.workloads.iter().all(|covered| model.workloads[*covered].budgets[0] == **index)
+        });
+        objects.extend(first.map(|(_, budget)| lab_budget(model, batch, budget)));
+        let mut files = BTreeMap::new();
+        for (workload, mut object) in
+            batch.workloads(model).zip(workloads.clone()).filter(|(workload, _)| workload.autoscaler.is_some())
+        {
+            if let Some(spec) = object["spec"].as_object_mut() {
+                spec.remove("replicas");
+                spec.extend(
+                    workload
+                        .declared_replicas
+                        .map(|count| ("replicas".to_owned(), count.min(size::capacity(workload)).into())),
+                );
+            }
+            files.insert(workload_file(workload), manifest::to_yaml(&object));
+        }
+        objects.extend(workloads);
+        objects.retain(|object| !AUTOMATIC.contains(&[text(object, "/kind"), manifest::meta(object, "name")]));
+        let mut namespaces = BTreeSet::new();
+        for object in &objects {
+            let namespace = manifest::meta(object, "namespace");
+            namespaces.extend(Some(namespace.to_owned()).filter(|name| !name.is_empty()));
+            append(
+                &mut files,
+                if namespace.is_empty() { CLUSTER_FILE.to_owned() } else { namespace_file(namespace) },
+                object,
+            );
+        }
+        model
+            .webhook_configurations()
+            .for_each(|object| append(&mut files, WEBHOOKS_FILE.to_owned(), &lab_webhooks(object)));
+        Self { files, namespaces }
+    }
+}
+
+fn append(files: &mut BTreeMap<String, String>, name: String, object: &Value) {
+    let text = files.entry(name).or_default();
+    text.push_str("---\n");
+    text.push_str(&manifest::to_yaml(object));
+}
+
+/// Returns the objects that must exist before the workloads.
+fn supporting_objects(model: &Model, batch: &Batch, workloads: &[Value]) -> Vec<Value> {
+    let has_programs = !model.programs.is_empty();
+    let mut references = References::new();
+    let jobs = model.objects.iter().filter(|object| has_programs && PROGRAM_KINDS.contains(&object.kind_name()));
+    workloads
+        .iter()
+        .chain(jobs.map(|object| &object.json))
+        .for_each(|object| collect_references(object, &mut references));
+    let namespaces: BTreeSet<&str> =
+        batch.workloads(model).map(|workload| workload.object.namespace.as_str()).collect();
+    let is_only_batch = batch.observed.len() == model.workloads.len();
+    let mut objects = Vec::new();
+    for object in &model.objects {
+        let kind = object.kind_name();
+        let is_near = object.namespace.is_empty() || namespaces.contains(object.namespace.as_str());
+        if CONFIGURATION_KINDS.contains(&kind) {
+            let keys = references.remove(&Reference::to(object));
+            if keys.is_some() || (is_near && is_only_batch) {
+                objects.push(with_keys_if_empty(&object.json, &keys.unwrap_or_default()));
+            }
+        } else if (ADMISSION_KINDS.contains(&kind) && is_near)
+            || (has_programs && (PROGRAM_KINDS.contains(&kind) || is_without_selector(object)))
+        {
+            objects.push(object.json.clone());
+        }
+    }
+    let mut all: Vec<Value> = references.iter().map(|(reference, keys)| reference.stub(keys)).collect();
+    all.extend(objects);
+    all.extend(defined_custom_resources(model).filter(|_| has_programs));
+    all
+}
+
+fn is_without_selector(object: &Object) -> bool {
+    object.kind_name() == "Service" && text(&object.json, "/spec/type") == "ExternalName"
+}
+
+/// Returns the custom resources whose definitions are in the target.
+fn defined_custom_resources(model: &Model) -> impl Iterator<Item = Value> {
+    let definitions = model.objects_of("CustomResourceDefinition").map(|definition| &definition.json);
+    let scopes: BTreeMap<[&str; 2], &str> = definitions
+        .map(|json| ([text(json, "/spec/group"), text(json, "/spec/names/kind")], text(json, "/spec/scope")))
+        .collect();
+    model.custom.iter().map(|index| model.document(*index)).filter_map(move |document| {
+        let is_namespaced = *scopes.get(&[document.group(), document.kind()])? == "Namespaced";
+        let mut json = document.json.clone();
+        let metadata = json.get_mut("metadata")?.as_object_mut()?;
+        metadata.remove("namespace");
+        metadata.extend(
+            is_namespaced.then(|| ("namespace".to_owned(), document.namespace_or(&model.target.namespace).into())),
+        );
+        Some(json)
+    })
+}
+
+/// A ConfigMap or Secret without data is a placeholder that a controller or a hook fills.
+fn with_keys_if_empty(object: &Value, keys: &BTreeSet<String>) -> Value {
+    let mut object = object.clone();
+    let has_data = ["data", "stringData", "binaryData"]
+        .iter()
+        .any(|field| object[field].as_object().is_some_and(|data| !data.is_empty()));
+    if !has_data && !keys.is_empty() {
+        let field = if object["kind"] == "Secret" { "stringData" } else { "data" };
+        object[field] = keys.iter().map(|key| (key.clone(), Value::from("assumed"))).collect::<Map<_, _>>().into();
+    }
+    object
+}
+
+fn lab_workload(model: &Model, workload: &Workload) -> Value {
+    let mut template = pods::template(model, workload);
+    let mut object = workload.object.json.clone();
+    let spec = &mut object["spec"];
+    let claims: Vec<String> =
+        items(spec, "/volumeClaimTemplates").map(|claim| manifest::meta(claim, "name").to_owned()).collect();
+    if !claims.is_empty() {
+        template.spec.volumes.retain(|volume| !claims.contains(&volume.name));
+        if workload.program().is_some() {
+            spec["volumeClaimTemplates"] =
+                claims.iter().map(|name| json!({"metadata": {"name": name}, "spec": claim_spec()})).collect();
+        } else {
+            spec["volumeClaimTemplates"] = json!([]);
+            template
+                .spec
+                .volumes
+                .extend(claims.into_iter().map(|name| Volume { name, volume_source: pods::empty_directory() }));
+        }
+    }
+    spec["template"] = json!(template);
+    spec["minReadySeconds"] = timing::shortened(workload, workload.min_ready_seconds).into();
+    let tested = tested_replicas(workload);
+    if workload.kind != Rolled::DaemonSet {
+        spec["replicas"] = tested.into();
+    }
+    if let Some(limits) = workload.limits().filter(|_| tested != workload.replicas) {
+        let scaled = |count| size::scale(count, workload.replicas, tested);
+        spec["strategy"]["rollingUpdate"] =
+            json!({"maxSurge": scaled(limits.max_surge), "maxUnavailable": scaled(limits.max_unavailable)});
+    }
+    object
+}
+
+fn claim_spec() -> Value {
+    json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
+}
+
+/// Returns a Service without the addresses, node ports and load balancer of the user's cluster.
+fn lab_service(service: &Service) -> Value {
+    let ports = service.spec.ports.iter().map(
+        |port| json!({"name": port.name, "protocol": port.protocol, "port": port.port, "targetPort": port.target_port}),
+    );
+    let mut spec = json!({"selector": service.spec.selector, "ports": ports.collect::<Vec<_>>()});
+    if service.is_headless() {
+        spec["clusterIP"] = "None".into();
+        spec["publishNotReadyAddresses"] = service.spec.publish_not_ready_addresses.into();
+    }
+    json!({"apiVersion": "v1", "kind": "Service", "metadata": service.object.json["metadata"], "spec": spec})
+}
+
+fn lab_budget(model: &Model, batch: &Batch, budget: &Budget) -> Value {
+    let mut object = budget.object.json.clone();
+    let covered =
+        budget.workloads.iter().filter(|index| batch.deployed.contains(index)).map(|index| &model.workloads[*index]);
+    let tested: i32 = covered.map(|workload| workload.replicas.min(tested_replicas(workload))).sum();
+    if let Some(spec) = object["spec"].as_object_mut().filter(|_| tested != budget.pods) {
+        spec.remove("minAvailable");
+        spec.insert("maxUnavailable".to_owned(), size::scale(budget.allowed_evictions(), budget.pods, tested).into());
+    }
+    object
+}
+
+/// Returns a configuration whose webhooks lead nowhere, so that the test cluster never calls an address from a manifest.
+fn lab_webhooks(configuration: &Object) -> Value {
+    let mut object = configuration.json.clone();
+    for webhook in object.get_mut("webhooks").and_then(Value::as_array_mut).into_iter().flatten() {
+        webhook["clientConfig"] = json!({"service": {"namespace": "default", "name": "squall-test-unavailable"}});
+    }
+    object
+}
+
+fn collect_references(object: &Value, references: &mut References) {
+    fn walk(value: &Value, namespace: &str, references: &mut References) {
+        let fields = value.as_object().into_iter().flatten();
+        for (field, child) in fields.clone().filter(|(_, child)| child["optional"] != true) {
+            let (kind, name) = match field.as_str() {
+                "configMap" | "configMapKeyRef" | "configMapRef" => ("ConfigMap", &child["name"]),
+                "secret" | "secretKeyRef" | "secretRef" => {
+                    ("Secret", child.get("secretName").unwrap_or(&child["name"]))
+                }
+                "persistentVolumeClaim" => ("PersistentVolumeClaim", &child["claimName"]),
+                "serviceAccountName" => ("ServiceAccount", child),
+                _ => continue,
+            };
+            let Some(name) = name.as_str().filter(|name| !name.is_empty()) else { continue };
+            let keys = items(child, "/items").chain([child]).filter_map(|item| item["key"].as_str());
+            let reference = Reference { kind, namespace: namespace.to_owned(), name: name.to_owned() };
+            references.entry(reference).or_default().extend(keys.map(str::to_owned));
+        }
+        fields.map(|(_, child)| child).chain(items(value, "")).for_each(|child| walk(child, namespace, references));
+    }
+    let namespace = manifest::meta(object, "namespace");
+    if !namespace.is_empty() {
+        walk(&object["spec"], namespace, references);
+    }
+}
+
+impl Reference {
+    fn to(object: &Object) -> Self {
+        Self { kind: object.kind_name(), namespace: object.namespace.clone(), name: object.name.clone() }
+    }
+
+    /// Returns an object with nothing but what pods need of it.
+    fn stub(&self, keys: &BTreeSet<String>) -> Value {
+        let mut object = json!({"apiVersion": "v1", "kind": self.kind, "metadata": {"name": self.name, "namespace": self.namespace}});
+        if self.kind == "PersistentVolumeClaim" {
+            object["spec"] = claim_spec();
+        }
+        with_keys_if_empty(&object, keys)
+    }
+}
+
+/// Returns what the test takes for granted about a target, one sentence each.
+#[must_use]
+pub fn assumptions(model: &Model) -> Vec<String> {
+    let mut references = References::new();
+    model.workloads.iter().for_each(|workload| collect_references(&workload.object.json, &mut references));
+    model.objects.iter().for_each(|object| drop(references.remove(&Reference::to(object))));
+    references.retain(|reference, _| !AUTOMATIC.contains(&[reference.kind, &reference.name]));
+    let missing = references.iter().map(|(reference, keys)| {
+        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+        let with = if keys.is_empty() { String::new() } else { format!(", with {}", keys.join(", ")) };
+        format!("{} {} exists{with}", reference.kind, reference.name)
+    });
+    let of_workloads = model.workloads.iter().flat_map(|workload| {
+        workload_assumptions(workload).into_iter().map(|assumption| format!("{}: {assumption}", workload.title))
+    });
+    model.target.assumptions.iter().cloned().chain(missing).chain(of_workloads).collect()
+}
+
+fn workload_assumptions(workload: &Workload) -> Vec<String> {
+    let pod = workload.pod();
+    let mut assumptions = Vec::new();
+    let tested = tested_replicas(workload);
+    if tested < workload.replicas {
+        assumptions.push(format!(
+            "tested with {tested} of its {} pods, which is what fits the test cluster",
+            workload.replicas
+        ));
+    }
+    let affinity = pod.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
+    let mut limits = workload.running_containers().flat_map(|container| container.resources.limits.keys());
+    let needs = [
+        (pod.node_selector.keys().any(|label| label != "kubernetes.io/os"), "the labels of its nodeSelector"),
+        (
+            affinity.is_some_and(|nodes| nodes.required_during_scheduling_ignored_during_execution.is_some()),
+            "its required node affinity",
+        ),
+        (limits.any(|resource| resource.contains('/')), "its extended resources"),
+        (!pod.readiness_gates.is_empty() || !pod.scheduling_gates.is_empty(), "controllers for its gates"),
+    ];
+    let needs: Vec<&str> = needs.into_iter().filter_map(|(applies, what)| applies.then_some(what)).collect();
+    if !needs.is_empty() {
+        assumptions.push(format!("the cluster provides {}", needs.join(" and ")));
+    }
+    if workload.entry.is_some() && workload.program().is_none() {
+        if matches!(PreStop::of(workload.container()), PreStop::Opaque { sleeps } if sleeps.as_secs() < 2) {
+            assumptions.push("its preStop hook, which Squall cannot run, keeps it serving for 5 s".to_owned());
+        }
+        if workload.settings.delays_shutdown && workload.facts.on_sigterm.is_none() {
+            assumptions.push("it keeps serving after SIGTERM, since its settings name a shutdown delay".to_owned());
+        }
+    }
+    assumptions
+}

@@ -1,0 +1,346 @@
+//! The steps of each check: what happens to the cluster, and what happens to each workload meanwhile.
+//!
+//! Each namespace has an arm that deploys its objects, and the first of these also injects the faults. Each workload has an
+//! arm that sends it requests and rolls it out. All arms meet before and after each check.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use serde_json::json;
+use squall_lab::faults::{Fault, Kill, Victim};
+use squall_lab::scenario::{
+    ALL_NODES, Apply, Arm, Await, Condition, Count, Ctl, Drain, Exit, FaultStep, Healing, Load, Meet, Moment, Objects,
+    Port, Rolled, Rollout, StartLoad, Step,
+};
+
+use super::objects::{CLUSTER_FILE, Deployment, WEBHOOKS_FILE, namespace_file, workload_file};
+use super::size::{self, ADDED_REPLICAS, tested_replicas};
+use super::timing::{self, lab_seconds};
+use super::{Batch, Variant, Window, WorkloadArm, ZONES, images, node_name};
+use crate::check::Check;
+use crate::model::{HOSTNAME_LABEL, Model, Strategy, Workload, ZONE_LABEL, is_zone_label};
+
+/// The number of clients that the workloads of a cluster share. Each workload gets at least two.
+const CLIENTS: usize = 4;
+/// The delay between two requests of a client, and what each workload of the cluster adds to it.
+const REQUEST_DELAY: Duration = Duration::from_millis(10);
+const REQUEST_DELAY_PER_WORKLOAD: Duration = Duration::from_millis(2);
+/// How long a Service may take to respond once its pods are ready.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(15);
+/// How long to try a drain that a budget is known to block.
+const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
+/// The ResourceQuota of the check `quota`.
+const FULL_QUOTA: &str = "squall-test-full";
+
+/// What the arms of a scenario are built from.
+pub struct Script<'a> {
+    pub model: &'a Model,
+    pub batch: &'a Batch,
+    pub checks: &'a [Check],
+    pub variant: Variant,
+    pub deployment: &'a Deployment,
+}
+
+impl Script<'_> {
+    /// Returns an arm for each namespace.
+    pub fn namespace_arms(&self) -> Vec<Arm> {
+        let namespaces = self.deployment.namespaces.iter().enumerate();
+        let arms = namespaces.map(|(index, namespace)| {
+            let is_first = index == 0;
+            let mut steps = if is_first { self.prepare_cluster() } else { Vec::new() };
+            steps.extend([meet("the cluster is prepared"), apply(&namespace_file(namespace)), meet("all is deployed")]);
+            for check in self.checks {
+                steps.push(meet(check.name()));
+                steps.extend(self.in_namespace(*check, namespace));
+                steps.extend(self.in_cluster(*check).into_iter().filter(|_| is_first));
+                steps.push(meet_after(*check));
+                match check {
+                    Check::Webhook if is_first => {
+                        steps.push(ctl(&["delete", "--ignore-not-found", "-f", WEBHOOKS_FILE]));
+                    }
+                    Check::Quota => steps.push(ctl(&["delete", "quota", FULL_QUOTA])),
+                    _ => {}
+                }
+            }
+            // No workload can have a plus sign in its name.
+            arm(format!("namespace+{namespace}"), namespace, steps)
+        });
+        arms.collect()
+    }
+
+    /// Labels the nodes with their zones and with the other topology keys of the pods, and applies the cluster-scoped objects.
+    fn prepare_cluster(&self) -> Vec<Step> {
+        let mut keys: BTreeSet<&str> = self.batch.workloads(self.model).flat_map(topology_keys).collect();
+        keys.insert(ZONE_LABEL);
+        keys.remove(HOSTNAME_LABEL);
+        let label = |index: usize, zone: &str| {
+            let node = node_name(index);
+            let labels: Vec<String> =
+                keys.iter().map(|key| format!("{key}={}", if is_zone_label(key) { zone } else { &node })).collect();
+            ctl(&[&["label", "--overwrite", "node", &node], &labels.iter().map(String::as_str).collect::<Vec<_>>()[..]]
+                .concat())
+        };
+        let mut steps: Vec<Step> = ZONES.iter().enumerate().map(|(index, zone)| label(index, zone)).collect();
+        if self.variant == Variant::TaintedNode {
+            steps.push(label(ZONES.len(), ZONES[0]));
+            steps.push(ctl(&[
+                "taint",
+                "node",
+                &node_name(ZONES.len()),
+                "node-role.kubernetes.io/control-plane:NoSchedule",
+            ]));
+        }
+        steps.extend(self.deployment.files.contains_key(CLUSTER_FILE).then(|| apply(CLUSTER_FILE)));
+        steps
+    }
+
+    /// Returns the steps of a check that each namespace takes.
+    fn in_namespace(&self, check: Check, namespace: &str) -> Vec<Step> {
+        let workloads = self.batch.workloads(self.model);
+        match check {
+            Check::Drain => {
+                let is_blocked = workloads.clone().any(|workload| self.model.blocking_budget(workload).is_some());
+                let longest = workloads.map(timing::rollout_timeout).max().unwrap_or_default();
+                drains(if is_blocked { BLOCKED_DRAIN_TIMEOUT } else { longest })
+            }
+            Check::Quota => {
+                let pods: i32 =
+                    workloads.filter(|workload| workload.object.namespace == namespace).map(tested_replicas).sum();
+                let quota = json!({
+                    "apiVersion": "v1",
+                    "kind": "ResourceQuota",
+                    "metadata": {"name": FULL_QUOTA},
+                    "spec": {"hard": {"pods": pods.to_string()}},
+                });
+                let objects = Objects::One(quota.as_object().cloned().unwrap_or_default());
+                vec![Step::Apply(Apply { objects }), meet_ready(check)]
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the steps of a check that happen once to the cluster.
+    fn in_cluster(&self, check: Check) -> Vec<Step> {
+        match check {
+            Check::Failover => vec![
+                kill("raft-leader", Victim::RaftLeader, 2, 20),
+                kill("controller-leader", Victim::ControllerLeader, 2, 20),
+                pause(3),
+            ],
+            Check::NodeDies => vec![kill("dead-node", Victim::BusiestNode, 3, 70), pause(80)],
+            Check::NodeLost => vec![kill("lost-node", Victim::BusiestNode, 0, 140), pause(145)],
+            Check::Zone => vec![
+                kill("zone-node-0", Victim::Node(0), 0, 65),
+                kill("zone-node-1", Victim::Node(1), 0, 65),
+                pause(75),
+            ],
+            Check::Webhook => vec![apply(WEBHOOKS_FILE), meet_ready(check)],
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the arm of a workload, which will have the index `position` in the scenario.
+    pub fn workload_arm(&self, index: usize, position: usize) -> (Arm, WorkloadArm) {
+        let workload = &self.model.workloads[index];
+        let timeout = timing::rollout_timeout(workload);
+        let started =
+            Await { condition: rolled_out(workload, None), within: timeout, optional: false, fail_fast: true };
+        let mut steps = vec![meet("all is deployed"), Step::Await(started)];
+        steps.extend(self.load(workload));
+        let mut marks = WorkloadArm { workload: index, arm: position, windows: Vec::new(), setup_steps: steps.len() };
+        let is_dependency = self.batch.workloads(self.model).any(|other| other.dependencies.contains(&index));
+        for check in self.checks.iter().copied() {
+            let applies = check.applies(self.model, workload);
+            let start = steps.len();
+            steps.push(meet(check.name()));
+            if applies {
+                steps.extend(of_workload(check, workload));
+            } else if check == Check::BackEnd && is_dependency {
+                steps.extend([
+                    scale(workload, 0),
+                    meet_ready(check),
+                    pause(60),
+                    scale(workload, tested_replicas(workload)),
+                ]);
+            }
+            steps.push(meet_after(check));
+            steps.push(wait(rolled_out(workload, None), timeout));
+            // The last old pods terminate before the next check begins.
+            steps.push(Step::rest(
+                timing::hook_time(workload.container()).map_or(Duration::ZERO, timing::lab_time) + lab_seconds(3),
+            ));
+            marks.windows.extend(applies.then_some(Window { check, start, end: steps.len() - 1 }));
+        }
+        (arm(workload.title.clone(), &workload.object.namespace, steps), marks)
+    }
+
+    fn load(&self, workload: &Workload) -> Option<Step> {
+        let entry = workload.entry.as_ref().filter(|entry| entry.container_port.is_some())?;
+        let count = self.batch.deployed.len();
+        let load = Load {
+            service: self.model.services[entry.service].object.name.clone(),
+            port: u16::try_from(entry.port.port).ok().map(Port::Number),
+            host: entry.host.clone(),
+            path: entry.path.clone(),
+            clients: (CLIENTS / count).max(2),
+            pause: REQUEST_DELAY + REQUEST_DELAY_PER_WORKLOAD.saturating_mul(u32::try_from(count).unwrap_or(u32::MAX)),
+        };
+        Some(Step::Load(StartLoad { load, within: LOAD_TIMEOUT }))
+    }
+}
+
+/// Returns the steps of a check for a workload that it applies to.
+fn of_workload(check: Check, workload: &Workload) -> Vec<Step> {
+    let kind = workload.object.kind.info().singular;
+    let name = workload.object.name.as_str();
+    let image = images::of_check(workload, check);
+    let replicas = tested_replicas(workload);
+    let timeout = timing::rollout_timeout(workload);
+    let roll = ctl(&["set", "image", kind, name, &format!("{}={image}", workload.container().name)]);
+    let undo = ctl(&["rollout", "undo", kind, name]);
+    let finished = rolled_out(workload, Some(image.clone()));
+    let first_pod =
+        Condition::Pods { image: Some(image), labels: [].into(), ready: Some(Count::AtLeast(1)), active: None };
+    let first_pod_timeout = timing::first_pod_timeout(workload);
+    let mut steps = match check {
+        Check::Rollout => {
+            vec![roll, Step::Await(Await { condition: finished, within: timeout, optional: true, fail_fast: true })]
+        }
+        Check::NodeDies if workload.strategy == Strategy::Manual => Vec::new(),
+        Check::Failover | Check::NodeDies => vec![roll, wait(finished, timeout)],
+        Check::NeverReady | Check::Errors | Check::NoImage => vec![roll, pause(20), undo],
+        Check::Crash => vec![roll, pause(30), undo],
+        Check::SlowStart => {
+            vec![roll, wait(first_pod, first_pod_timeout + lab_seconds(images::SLOW_START_SECONDS)), pause(30), undo]
+        }
+        Check::Undo => vec![roll, pause(5), undo],
+        Check::Scale => {
+            vec![
+                roll,
+                pause(3),
+                scale(workload, replicas + ADDED_REPLICAS),
+                wait(finished, timeout),
+                scale(workload, replicas),
+            ]
+        }
+        Check::NodeLost => vec![pause(70), wait(rolled_out(workload, None), lab_seconds(60))],
+        Check::BackEnd => vec![meet_ready(check), pause(60)],
+        Check::Webhook | Check::Quota => vec![meet_ready(check), tolerant(roll), wait(first_pod, first_pod_timeout)],
+        Check::Autoscaler => {
+            let declared = workload.declared_replicas.unwrap_or(0).min(size::capacity(workload));
+            let added = if workload.exclusion().is_some() { 1 } else { ADDED_REPLICAS };
+            let peak = (replicas.max(declared) + added)
+                .min(workload.autoscaler.as_ref().map_or(replicas, |scaler| scaler.max));
+            vec![
+                scale(workload, peak),
+                wait(rolled_out(workload, None), timeout),
+                apply(&workload_file(workload)),
+                pause(10),
+            ]
+        }
+        Check::Drain | Check::Zone => Vec::new(),
+    };
+    if workload.kind == Rolled::StatefulSet && matches!(check, Check::NeverReady | Check::SlowStart) {
+        // A StatefulSet waits for its broken pod even after an undo, until an operator deletes the pod.
+        let first: i32 = workload.object.json["spec"]["ordinals"]["start"]
+            .as_i64()
+            .and_then(|start| start.try_into().ok())
+            .unwrap_or(0);
+        let last = format!("{name}-{}", first.saturating_add(replicas - 1));
+        steps.extend([
+            wait(rolled_out(workload, None), lab_seconds(50)),
+            ctl(&["delete", "pod", &last, "--ignore-not-found"]),
+        ]);
+    }
+    steps
+}
+
+/// Drains each node in turn, and then all at once. The namespaces meet, so that none uncordons a node that another drains.
+fn drains(within: Duration) -> Vec<Step> {
+    let drain = |node: &str, within| {
+        Step::Drain(Drain { node: node.to_owned(), within, name: node.to_owned(), optional: true })
+    };
+    let each = (0..ZONES.len()).map(node_name).flat_map(|node| {
+        [drain(&node, within), meet(&format!("{node} is drained")), Step::heal(&node), meet(&format!("{node} is back"))]
+    });
+    each.chain([drain(ALL_NODES, lab_seconds(20))]).collect()
+}
+
+fn topology_keys(workload: &Workload) -> Vec<&str> {
+    let pod = workload.pod();
+    let anti_affinity = pod.affinity.iter().filter_map(|affinity| affinity.pod_anti_affinity.as_ref());
+    let required = anti_affinity.flat_map(|anti| &anti.required_during_scheduling_ignored_during_execution);
+    let spread = pod.topology_spread_constraints.iter().map(|constraint| constraint.topology_key.as_str());
+    spread.chain(required.map(|term| term.topology_key.as_str())).collect()
+}
+
+fn arm(name: String, namespace: &str, steps: Vec<Step>) -> Arm {
+    Arm {
+        name,
+        namespace: Some(namespace.to_owned()),
+        steps,
+        expect: Vec::new(),
+        clients_may_fail: true,
+        never_fewer: Vec::new(),
+    }
+}
+
+fn ctl(words: &[&str]) -> Step {
+    Step::Ctl(Ctl {
+        words: words.iter().map(|word| (*word).to_owned()).collect(),
+        background: None,
+        exit: Exit::Success,
+    })
+}
+
+/// Lets the arm go on if a command fails.
+fn tolerant(step: Step) -> Step {
+    match step {
+        Step::Ctl(command) => Step::Ctl(Ctl { exit: Exit::Any, ..command }),
+        other => other,
+    }
+}
+
+/// Applies a file on the server, where no annotation limits the size of an object.
+fn apply(file: &str) -> Step {
+    tolerant(ctl(&["apply", "--server-side", "--force-conflicts", "-f", file]))
+}
+
+fn scale(workload: &Workload, replicas: i32) -> Step {
+    ctl(&["scale", workload.object.kind.info().singular, &workload.object.name, &format!("--replicas={replicas}")])
+}
+
+fn meet(name: &str) -> Step {
+    Step::Meet(Meet { name: name.to_owned() })
+}
+
+fn meet_ready(check: Check) -> Step {
+    meet(&format!("{check} is in effect"))
+}
+
+fn meet_after(check: Check) -> Step {
+    meet(&format!("{check} is over"))
+}
+
+/// Waits for a number of seconds of a real cluster.
+fn pause(seconds: u64) -> Step {
+    Step::rest(lab_seconds(seconds))
+}
+
+fn wait(condition: Condition, within: Duration) -> Step {
+    Step::Await(Await { condition, within, optional: true, fail_fast: false })
+}
+
+fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
+    Condition::RolledOut(Rollout { of: workload.kind, name: workload.object.name.clone(), image })
+}
+
+/// Kills a victim after a delay and restarts it after an outage. Both are seconds of a real cluster.
+fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64) -> Step {
+    Step::Fault(Box::new(FaultStep {
+        name: name.to_owned(),
+        fault: Fault::Kill(Kill::of(victim)),
+        moment: if delay_seconds == 0 { Moment::Now } else { Moment::After(lab_seconds(delay_seconds)) },
+        healing: Healing::After(lab_seconds(outage_seconds)),
+    }))
+}

@@ -1,0 +1,324 @@
+//! The project file, `squall.yaml`: what to test, what is known about the apps, and which findings to ignore.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, anyhow};
+use serde::{Deserialize, Deserializer, de};
+use serde_json::Value;
+use squall_api::manifest;
+
+use crate::finding::{Finding, Status};
+use crate::model::{Facts, Model};
+use crate::report::scalar;
+use crate::repository::Repository;
+use crate::rule::Rule;
+use crate::sources::{Discovery, HelmOptions, Request, discover};
+use crate::target::{Target, TargetKind};
+
+/// The name of the project file.
+pub const FILE_NAME: &str = "squall.yaml";
+
+/// The contents of a project file.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct Project {
+    /// The directory of the file, relative to the working directory. All paths in the file begin there.
+    #[serde(skip)]
+    pub directory: PathBuf,
+    /// What to test when no path is named.
+    #[serde(default, deserialize_with = "or_default")]
+    targets: Vec<TargetEntry>,
+    /// What to leave out, in the syntax of `.gitignore`.
+    #[serde(default, deserialize_with = "or_default")]
+    exclude: Vec<String>,
+    /// The Kubernetes version of the user's cluster.
+    #[serde(default, deserialize_with = "read_version")]
+    pub kube_version: Option<String>,
+    /// The facts about each app, by workload name or `namespace/name`.
+    #[serde(default, deserialize_with = "or_default")]
+    pub apps: BTreeMap<String, Facts>,
+    /// The findings to ignore.
+    #[serde(default, deserialize_with = "or_default")]
+    pub ignore: Vec<Ignore>,
+}
+
+/// A path with the settings for rendering what is in it.
+#[derive(Debug, Clone, Default, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+struct TargetEntry {
+    path: PathBuf,
+    /// Tells several entries for one path apart.
+    name: Option<String>,
+    namespace: Option<String>,
+    release: Option<String>,
+    #[serde(default, deserialize_with = "or_default")]
+    values: Vec<PathBuf>,
+    #[serde(default, deserialize_with = "or_default")]
+    set: Vec<String>,
+    #[serde(default, deserialize_with = "or_default")]
+    api_versions: Vec<String>,
+    #[serde(default, deserialize_with = "or_default")]
+    variables: BTreeMap<String, String>,
+}
+
+/// Findings that the user has decided to accept.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Ignore {
+    /// Their rule.
+    pub rule: Rule,
+    /// The name or `namespace/name` of their workload; without one, any.
+    pub workload: Option<String>,
+    /// Why they are acceptable.
+    #[serde(deserialize_with = "read_reason")]
+    pub reason: String,
+}
+
+impl Ignore {
+    /// Marks a finding as ignored if one of the entries covers it.
+    pub fn apply(entries: &[Self], model: &Model, finding: &mut Finding) {
+        let object = finding.workload.map(|index| &model.workloads[index].object);
+        let is_named = |name: &String| {
+            object
+                .is_some_and(|object| *name == object.name || *name == format!("{}/{}", object.namespace, object.name))
+        };
+        if let Some(entry) =
+            entries.iter().find(|entry| entry.rule == finding.rule && entry.workload.as_ref().is_none_or(is_named))
+        {
+            finding.status = Status::Ignored(entry.reason.clone());
+        }
+    }
+}
+
+impl Project {
+    /// Reads the closest project file in the working directory or above it, up to the root of the repository.
+    ///
+    /// # Errors
+    /// If the file cannot be read or is invalid.
+    pub fn find(working_directory: &Path) -> anyhow::Result<Option<Self>> {
+        let mut relative = PathBuf::new();
+        for directory in working_directory.ancestors() {
+            let path = directory.join(FILE_NAME);
+            if path.is_file() {
+                let name = relative.join(FILE_NAME).display().to_string();
+                let text = squall_client::files::text(path).with_context(|| format!("reading {name}"))?;
+                return Ok(Self::parse(&text, &name)?.map(|project| Self { directory: relative, ..project }));
+            }
+            if directory.join(".git").exists() {
+                break;
+            }
+            relative.push("..");
+        }
+        Ok(None)
+    }
+
+    /// Parses a project file. Returns `None` for a manifest or a scenario that happens to have its name.
+    fn parse(text: &str, name: &str) -> anyhow::Result<Option<Self>> {
+        let documents = manifest::documents(text);
+        match documents.as_ref().map(|documents| documents.first()) {
+            Ok(None) => Ok(Some(Self::default())),
+            Ok(Some(first)) if first.get("apiVersion").or(first.get("arms")).is_some() => Ok(None),
+            _ => manifest::typed(text).map(Some).map_err(|mistake| anyhow!(mistake.in_file(name))),
+        }
+    }
+
+    /// Finds the targets of a test. The paths of `request` replace those of the file, and its options override the file's.
+    ///
+    /// # Errors
+    /// As [`discover`].
+    pub async fn discover(&self, request: &Request, repository: &Repository) -> anyhow::Result<Discovery> {
+        let key = |path: &Path| repository.relative(&path.to_string_lossy());
+        let named: Vec<String> = request.paths.iter().map(|path| key(path)).collect();
+        let default = [TargetEntry { path: ".".into(), ..TargetEntry::default() }];
+        let entries = if self.targets.is_empty() && named.is_empty() { &default } else { self.targets.as_slice() };
+        let is_selected = |entry: &&TargetEntry| {
+            let path = key(&self.resolve(&entry.path));
+            named.is_empty()
+                || named
+                    .iter()
+                    .any(|name| (name == "." && !path.starts_with('/')) || Path::new(&path).starts_with(name))
+        };
+        let selected: Vec<&TargetEntry> = entries.iter().filter(is_selected).collect();
+        let configured: BTreeSet<String> = selected.iter().map(|entry| key(&self.resolve(&entry.path))).collect();
+        let rest: Vec<PathBuf> =
+            request.paths.iter().filter(|path| !configured.contains(&key(path))).cloned().collect();
+        let mut requests: Vec<(Request, Option<&String>)> =
+            selected.iter().map(|entry| (self.request(entry, request), entry.name.as_ref())).collect();
+        if !rest.is_empty() {
+            requests.push((Request { paths: rest, ..self.request(&TargetEntry::default(), request) }, None));
+        }
+        let mut all = Discovery::default();
+        for (request, name) in requests {
+            let mut found = discover(&request).await?;
+            // What has an entry of its own is tested with the settings of that entry.
+            let own: Vec<String> = request.paths.iter().map(|path| key(path)).collect();
+            let is_configured_below = |path: &str| {
+                let path = repository.relative(path);
+                let is_deeper =
+                    |other: &&String| own.iter().all(|own| own != *other && !Path::new(own).starts_with(other));
+                configured.iter().filter(is_deeper).any(|other| Path::new(&path).starts_with(other))
+            };
+            found.targets.retain(|target| !is_configured_below(&target.name));
+            found.skipped.retain(|skipped| !is_configured_below(&skipped.location.file));
+            for mut target in found.targets {
+                let is_taken = all.targets.iter().any(|other| other.name == target.name);
+                let values = request
+                    .helm
+                    .values
+                    .iter()
+                    .filter_map(|file| file.file_name()?.to_str())
+                    .collect::<Vec<_>>()
+                    .join(", ");
+                if let Some(label) = name.cloned().or(is_taken.then_some(values)) {
+                    target.name = format!("{} ({label})", target.name);
+                }
+                all.targets.push(target);
+            }
+            all.skipped.extend(found.skipped);
+            all.other_files += found.other_files;
+        }
+        Ok(all)
+    }
+
+    fn resolve(&self, path: &Path) -> PathBuf {
+        self.directory.join(path)
+    }
+
+    fn request(&self, entry: &TargetEntry, flags: &Request) -> Request {
+        let values = entry.values.iter().map(|file| self.resolve(file));
+        Request {
+            paths: vec![self.resolve(&entry.path)],
+            namespace: flags.namespace.clone().or_else(|| entry.namespace.clone()),
+            helm: HelmOptions {
+                values: values.chain(flags.helm.values.clone()).collect(),
+                set: [entry.set.clone(), flags.helm.set.clone()].concat(),
+                release: flags.helm.release.clone().or_else(|| entry.release.clone()),
+                kube_version: flags.helm.kube_version.clone().or_else(|| self.kube_version.clone()),
+                api_versions: [entry.api_versions.clone(), flags.helm.api_versions.clone()].concat(),
+            },
+            variables: entry.variables.clone().into_iter().chain(flags.variables.clone()).collect(),
+            exclude: [self.exclude.clone(), flags.exclude.clone()].concat(),
+        }
+    }
+}
+
+/// Returns a new project file that repeats a request, with an entry for each chart that it found.
+#[must_use]
+pub fn template(request: &Request, targets: &[Target]) -> String {
+    let list =
+        |items: Vec<String>| items.iter().map(|item| scalar(&item.as_str().into())).collect::<Vec<_>>().join(", ");
+    let quoted = |text: &str| scalar(&text.into());
+    let charts: Vec<&Target> =
+        targets.iter().filter(|target| matches!(target.kind, TargetKind::Chart { .. })).collect();
+    let paths = request.paths.iter().filter(|path| charts.iter().all(|chart| Path::new(&chart.name) != path.as_path()));
+    let namespace = request.namespace.iter().map(|name| format!("  namespace: {}\n", quoted(name))).collect::<String>();
+    let mut text = "# Settings for \"squall test\". Paths are relative to this file.\ntargets:\n".to_owned();
+    for path in paths {
+        text.push_str(&format!("- path: {}\n{namespace}", quoted(&path.to_string_lossy())));
+        if !request.variables.is_empty() {
+            text.push_str(&format!("  variables: {}\n", Value::from_iter(request.variables.clone())));
+        }
+    }
+    for chart in charts {
+        let values = list(request.helm.values.iter().map(|file| file.display().to_string()).collect());
+        text.push_str(&format!(
+            "- path: {}\n{namespace}  values: [{values}]\n  set: [{}]\n",
+            quoted(&chart.name),
+            list(request.helm.set.clone())
+        ));
+        text.extend(request.helm.release.iter().map(|release| format!("  release: {}\n", quoted(release))));
+        text.extend(
+            (!request.helm.api_versions.is_empty())
+                .then(|| format!("  apiVersions: [{}]\n", list(request.helm.api_versions.clone()))),
+        );
+    }
+    text.extend(request.helm.kube_version.iter().map(|version| format!("\nkubeVersion: {}\n", quoted(version))));
+    text.push_str(&format!(
+        "\n# Paths to leave out, as in .gitignore.\nexclude: [{}]\n",
+        list(request.exclude.clone())
+    ));
+    text + "
+# Facts about apps, by workload name.
+apps:
+#  web:
+#    startsIn: 20s      # time until it listens
+#    onSigterm: drain   # immediate, drain or ignore
+#    singleton: true    # two pods must never run at once
+#    users: false       # its Services carry no user traffic
+
+# Findings that you have decided to accept.
+ignore:
+#- rule: replicas
+#  workload: web
+#  reason: An internal tool; a short outage is fine.
+"
+}
+
+/// Reads a key without a value as empty.
+fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<T, D::Error> {
+    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
+}
+
+fn read_version<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    let version = Option::<String>::deserialize(deserializer)?;
+    version.as_deref().map(minor_version).transpose().map_err(de::Error::custom)?;
+    Ok(version)
+}
+
+/// Returns the minor number of a Kubernetes version: 31 for `v1.31.2`.
+///
+/// # Errors
+/// If the text is not such a version.
+pub fn minor_version(version: &str) -> Result<u32, String> {
+    let minor =
+        version.trim_start_matches('v').strip_prefix("1.").and_then(|rest| rest.split('.').next()?.parse().ok());
+    minor.ok_or_else(|| format!("{version:?} is not a Kubernetes version like 1.31"))
+}
+
+fn read_reason<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let reason = String::deserialize(deserializer)?;
+    if reason.trim().is_empty() { Err(de::Error::custom("an ignored finding needs a reason")) } else { Ok(reason) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_new_file_repeats_the_request() {
+        let helm = HelmOptions {
+            values: vec!["a b.yaml".into()],
+            set: vec!["x=1,y=2".into()],
+            kube_version: Some("1.30".into()),
+            ..HelmOptions::default()
+        };
+        let request = Request { paths: vec![".".into()], helm, ..Request::default() };
+        let chart = Target {
+            name: "charts/web".into(),
+            kind: TargetKind::Chart { release: "test".into() },
+            ..Target::default()
+        };
+        let project = Project::parse(&template(&request, &[chart]), FILE_NAME).unwrap().unwrap();
+        let [root, chart] = project.targets.as_slice() else { panic!("{project:?}") };
+        assert_eq!((root.path.to_str(), chart.path.to_str()), (Some("."), Some("charts/web")));
+        assert_eq!((&chart.values, &chart.set), (&request.helm.values, &request.helm.set));
+        assert_eq!(project.kube_version.as_deref(), Some("1.30"));
+    }
+
+    #[test]
+    fn a_mistake_is_reported_with_its_line() {
+        for (text, expected) in [
+            ("apps:\n  web: {startIn: 5s}", "squall.yaml:2:"),
+            ("ignore:\n- {rule: prestop, reason: x}", "no rule is named \"prestop\""),
+            ("ignore:\n- {rule: pre-stop}", "reason"),
+            ("ignore:\n- {rule: pre-stop, reason: ' '}", "needs a reason"),
+            ("kubeVersion: new", "not a Kubernetes version"),
+        ] {
+            let error = Project::parse(text, FILE_NAME).unwrap_err().to_string();
+            assert!(error.contains(expected), "{error}");
+        }
+        assert!(Project::parse("# nothing yet\n", FILE_NAME).unwrap().is_some());
+        assert!(Project::parse("apiVersion: v1\nkind: Pod", FILE_NAME).unwrap().is_none());
+    }
+}

@@ -1,0 +1,345 @@
+//! Puts an [`Outcome`] into words.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use squall_lab::scenario::Rolled;
+
+use super::{
+    DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, Row, SkippedReport,
+    TargetReport, WorkloadReport, patch, summary, visible,
+};
+use crate::baseline::identity;
+use crate::check::Check;
+use crate::engine::{Outcome, TargetOutcome};
+use crate::finding::{Finding, Fix, Remedy, Severity, Status, Symptom};
+use crate::model::{Model, Workload};
+use crate::observation::{Behavior, Cause, Observation, StartFailure, describe_breaker};
+use crate::plan;
+use crate::repository::Repository;
+use crate::rule::Rule;
+use crate::target::{Skipped, TargetKind};
+
+/// The kinds that change what users see on a real cluster, and have no effect on the test cluster.
+const WITHOUT_EFFECT: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
+
+impl Report {
+    /// Builds the report of a test. `skipped` is what could not even be read.
+    #[must_use]
+    pub fn new(outcome: &Outcome, skipped: &[Skipped], repository: &Repository) -> Self {
+        let mut report =
+            Self { seconds: outcome.took.as_secs_f64(), warnings: all_visible(&outcome.warnings), ..Self::default() };
+        let mut skipped: BTreeSet<SkippedReport> = skipped.iter().map(skipped_report).collect();
+        let mut seen = BTreeSet::new();
+        for target in &outcome.targets {
+            let model = &target.model;
+            let prefix = if outcome.targets.len() > 1 { format!("{}: ", model.target.name) } else { String::new() };
+            let prefixed = |texts: Vec<String>| {
+                texts.into_iter().map(|text| visible(&format!("{prefix}{text}"))).collect::<Vec<_>>()
+            };
+            report.targets.push(TargetReport { name: visible(&model.target.name), about: describe_target(model) });
+            report.workloads.extend((0..model.workloads.len()).filter_map(|index| workload_report(target, index)));
+            skipped.extend(
+                model.skipped.iter().cloned().chain(unfinished(target)).map(|skipped| skipped_report(&skipped)),
+            );
+            report.untested.extend(prefixed(without_effect(target)));
+            report.assumed.extend(prefixed(plan::assumptions(model)));
+            report.programs.extend(all_visible(&model.programs));
+            // A shared directory may be part of several targets.
+            let is_first = |finding: &&Finding| {
+                finding.workload.is_some() || seen.insert((finding.location.clone(), finding.message.clone()))
+            };
+            target.findings.iter().filter(is_first).for_each(|finding| report.add_finding(target, finding, repository));
+        }
+        report.skipped = skipped.into_iter().collect();
+        let sentences = report
+            .skipped
+            .iter()
+            .map(|skipped| format!("{} ({}:{}: {})", skipped.what, skipped.file, skipped.line, skipped.reason));
+        report.untested.splice(0..0, sentences.collect::<Vec<_>>());
+        (report.verdict, report.sentence) = summary::judge(&report);
+        report
+    }
+
+    fn add_finding(&mut self, target: &TargetOutcome, finding: &Finding, repository: &Repository) {
+        let mut entry = finding_report(&target.model, finding, repository);
+        let app = entry.workload.clone().unwrap_or_default();
+        if let Some(fix) = finding.fix() {
+            let comparisons = &fix.verification.comparisons;
+            self.fixes.push(FixSummary {
+                rule: finding.rule,
+                app,
+                file: entry.file.clone(),
+                line: entry.line,
+                about: entry.object.clone(),
+                why: entry.message.clone(),
+                change: fix
+                    .changes
+                    .iter()
+                    .map(|change| patch::one_line(&target.model.target, change))
+                    .collect::<Vec<_>>()
+                    .join("\n"),
+                tried: describe_verification(fix),
+                is_proven: fix.verification.is_verified(),
+                sums: [
+                    comparisons.iter().map(|one| one.before).sum(),
+                    comparisons.iter().filter_map(|one| one.after).sum(),
+                ],
+            });
+        } else if let Some(decision) = &entry.decision {
+            self.notes.push(NoteSummary {
+                app,
+                text: format!("{}. {}", entry.message, decision.text),
+                tried: String::new(),
+            });
+        } else if finding.severity == Severity::Note {
+            let behavior =
+                finding.workload.map(|index| &target.behaviors[index]).filter(|_| finding.rule == Rule::NodeFailure);
+            let tried = behavior.and_then(effect_of_retries);
+            entry.details.extend(tried.iter().map(|tried| format!("with retries: {tried}")));
+            self.notes.push(NoteSummary { app, text: entry.message.clone(), tried: tried.unwrap_or_default() });
+        } else if finding.workload.is_none() && finding.severity == Severity::Error {
+            let object = Some(&entry.object).filter(|object| !object.is_empty()).map(|object| format!("{object}: "));
+            let lines = [object.unwrap_or_default() + &entry.message].into_iter().chain(entry.details.clone());
+            self.refused.push([format!("{}:{}", entry.file, entry.line), lines.collect::<Vec<_>>().join("\n")]);
+        }
+        self.findings.push(entry);
+    }
+}
+
+fn all_visible(texts: &[String]) -> Vec<String> {
+    texts.iter().map(|text| visible(&text.split_whitespace().collect::<Vec<_>>().join(" "))).collect()
+}
+
+fn skipped_report(skipped: &Skipped) -> SkippedReport {
+    let reason = visible(&skipped.reason.split_whitespace().collect::<Vec<_>>().join(" "));
+    SkippedReport {
+        file: visible(&skipped.location.file),
+        line: skipped.location.line,
+        what: visible(&skipped.what),
+        reason,
+    }
+}
+
+fn describe_target(model: &Model) -> String {
+    let objects = summary::count(model.target.documents.len(), "object");
+    match &model.target.kind {
+        TargetKind::Manifests => objects,
+        TargetKind::Kustomization => format!("kustomization, {objects}"),
+        TargetKind::Chart { release } => {
+            visible(&format!("chart as release {release} in namespace {}, {objects}", model.target.namespace))
+        }
+    }
+}
+
+/// Returns the finding that a workload does not work at all.
+fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
+    let has_no_endpoints =
+        target.model.workloads[index].entry.as_ref().is_some_and(|entry| entry.container_port.is_none());
+    target.findings.iter().filter(|finding| finding.workload == Some(index)).find(|finding| match finding.rule {
+        Rule::NeverWorks | Rule::Selector => !matches!(finding.status, Status::Ignored(_)),
+        Rule::TargetPort => has_no_endpoints && !matches!(finding.status, Status::Ignored(_)),
+        _ => false,
+    })
+}
+
+/// Returns the workloads that were planned but finished no check.
+fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
+    let workloads = target.model.workloads.iter().zip(&target.behaviors).enumerate();
+    let unfinished = workloads
+        .filter(|(index, (_, behavior))| behavior.observations.is_empty() && fatal_finding(target, *index).is_none());
+    let skipped = unfinished.map(|(_, (workload, behavior))| {
+        let reason = match &behavior.start_failure {
+            Some(failure @ StartFailure::NotReady(obstacle)) if failure.is_lab_limit(workload) => {
+                format!(
+                    "the four test nodes have no place for its pods: {}",
+                    obstacle.diagnosis.first().unwrap_or(&obstacle.state)
+                )
+            }
+            Some(_) => "its pods do not start".to_owned(),
+            None => "no selected check applies to it, or none finished".to_owned(),
+        };
+        let document = target.model.document(workload.object.document);
+        Skipped { what: document.title(), location: document.location(""), reason }
+    });
+    skipped.collect()
+}
+
+/// Returns sentences on the objects other than workloads that were not tested.
+fn without_effect(target: &TargetOutcome) -> Vec<String> {
+    let model = &target.model;
+    let reported: BTreeSet<&str> = target
+        .findings
+        .iter()
+        .filter(|finding| finding.rule == Rule::Selector)
+        .map(|finding| &*finding.cause)
+        .collect();
+    let mut sentences = Vec::new();
+    for service in model.services.iter().filter(|service| !reported.contains(&*service.object.name)) {
+        let is_udp = !service.workloads.is_empty() && service.spec.ports.iter().any(|port| port.protocol != "TCP");
+        let reason = match service.selects_nothing {
+            true => "it selects no pod of these files",
+            false if is_udp => "only TCP is tested",
+            false => continue,
+        };
+        let document = model.document(service.object.document);
+        sentences.push(format!("{} ({}: {reason})", document.title(), document.location("/spec/selector")));
+    }
+    let custom = model.custom.iter().map(|index| model.document(*index).kind());
+    let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| WITHOUT_EFFECT.contains(kind));
+    let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+    custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);
+    let kinds: Vec<String> = counts.iter().map(|(kind, count)| format!("{count} {kind}")).collect();
+    sentences.extend(
+        (!kinds.is_empty()).then(|| format!("{} (nothing acts on these kinds in the test cluster)", kinds.join(", "))),
+    );
+    sentences
+}
+
+fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadReport> {
+    let model = &target.model;
+    let workload = &model.workloads[index];
+    let failure = fatal_finding(target, index);
+    let errors = target.findings.iter().filter(|finding| {
+        finding.workload == Some(index)
+            && finding.severity == Severity::Error
+            && !matches!(finding.status, Status::Ignored(_))
+    });
+    let bad: BTreeSet<Check> = errors.flat_map(|finding| finding.checks.iter().copied()).collect();
+    // A workload that no request can reach loses none, which is not worth showing.
+    let observations = target.behaviors[index].observations.iter().filter(|_| failure.is_none());
+    let rows: Vec<Row> =
+        observations.map(|(check, observation)| row(*check, observation, bad.contains(check))).collect();
+    (failure.is_some() || !rows.is_empty()).then(|| WorkloadReport {
+        title: visible(&workload.title),
+        target: visible(&model.target.name),
+        about: visible(&describe_workload(model, workload)),
+        at: visible(&model.document(workload.object.document).location("").to_string()),
+        rows,
+        failure: failure.map(|finding| visible(&finding.message)),
+    })
+}
+
+fn describe_workload(model: &Model, workload: &Workload) -> String {
+    let pods = match workload.kind {
+        Rolled::DaemonSet => "a pod on each node".to_owned(),
+        Rolled::Deployment | Rolled::StatefulSet => summary::count(workload.replicas.unsigned_abs() as usize, "pod"),
+    };
+    match &workload.entry {
+        Some(entry) => {
+            let host = if entry.host.is_empty() { String::new() } else { format!(" and {}", entry.host) };
+            format!("{pods} behind service {}{host}", model.services[entry.service].object.name)
+        }
+        None if workload.services.is_empty() => format!("{pods} without a service"),
+        None => format!("{pods} without user traffic"),
+    }
+}
+
+fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
+    let why = match (&observation.stall, observation.causes.first()) {
+        _ if check == Check::Autoscaler && observation.shrunk > 0 => {
+            format!("{} were removed", summary::count(observation.shrunk, "pod"))
+        }
+        _ if observation.eviction_refused => "a budget holds up the drain".to_owned(),
+        (Some(obstacle), _) => format!("it does not finish: {}", obstacle.state),
+        (None, Some(cause)) => describe_breaker(cause.breaker).to_owned(),
+        (None, None) if observation.deadline_exceeded => "the rollout exceeds its progress deadline".to_owned(),
+        (None, None) => String::new(),
+    };
+    let causes = observation.causes.iter().map(|cause| Cause {
+        first: visible(&cause.first),
+        error: visible(&cause.error),
+        log: cause.log.iter().map(|line| visible(line)).collect(),
+        ..cause.clone()
+    });
+    Row {
+        check,
+        title: check.title(),
+        requests: observation.requests,
+        lost: observation.lost(),
+        why: visible(&why),
+        is_bad,
+        evidence: observation.evidence.clone(),
+        causes: causes.collect(),
+    }
+}
+
+fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> FindingReport {
+    let workload = finding.workload.map(|index| &model.workloads[index]);
+    let yaml = |changes| patch::yaml(&model.target, changes);
+    let verified = finding.fix().filter(|fix| fix.verification.is_verified());
+    let decision = match (&finding.remedy, finding.fix()) {
+        (Remedy::Decision { text, changes }, _) => Some(DecisionReport { text: visible(text), yaml: yaml(changes) }),
+        (_, Some(fix)) if verified.is_none() => {
+            let text = format!(
+                "{} Squall tried that, but could not verify it ({}).",
+                finding.rule.remedy(),
+                describe_verification(fix)
+            );
+            Some(DecisionReport { text, yaml: String::new() })
+        }
+        _ => None,
+    };
+    let basis = match finding.assumption {
+        Some(assumption) => format!("assumes that {assumption}"),
+        None if workload.is_some_and(|workload| workload.program().is_some()) && !finding.checks.is_empty() => {
+            "your program".to_owned()
+        }
+        None => "the manifests".to_owned(),
+    };
+    let (status, reason) = match &finding.status {
+        Status::New => (FindingStatus::New, None),
+        Status::Known => (FindingStatus::Known, None),
+        Status::Ignored(reason) => (FindingStatus::Ignored, Some(visible(reason.trim()))),
+    };
+    FindingReport {
+        rule: finding.rule,
+        severity: finding.severity,
+        status,
+        reason,
+        target: visible(&model.target.name),
+        workload: workload.map(|workload| visible(&workload.title)),
+        object: visible(&finding.object),
+        file: visible(&finding.location.file),
+        line: finding.location.line,
+        message: visible(&finding.message),
+        details: finding.details.iter().map(|line| visible(&line.replace('\t', "    "))).collect(),
+        checks: finding.checks.clone(),
+        basis,
+        fix: verified.map(|fix| FixReport {
+            yaml: yaml(&fix.changes),
+            verified: describe_verification(fix),
+            trade_off: fix.trade_off.clone(),
+        }),
+        decision,
+        id: identity(model, finding, repository),
+    }
+}
+
+fn describe_verification(fix: &Fix) -> String {
+    let comparisons = fix.verification.comparisons.iter().map(|comparison| {
+        let (before, gone) = match fix.symptom {
+            Symptom::Lost(_) | Symptom::AnyLost | Symptom::Shrunk => (comparison.before.to_string(), "0"),
+            Symptom::Stall | Symptom::EvictionRefused => ("stuck".to_owned(), "done"),
+            Symptom::DeadlineExceeded => ("failed".to_owned(), "done"),
+            Symptom::Concentrated => ("together".to_owned(), "apart"),
+            Symptom::Restarts => (summary::count(comparison.before, "restart"), "0"),
+            Symptom::Replaced { .. } => (format!("{} replaced", summary::count(comparison.before, "pod")), "0"),
+            Symptom::Unreachable => ("unreachable".to_owned(), "served"),
+        };
+        let after = match comparison.after {
+            Some(0) => gone.to_owned(),
+            Some(after) if after == comparison.before => "unchanged".to_owned(),
+            Some(after) => after.to_string(),
+            None => "no result".to_owned(),
+        };
+        format!("{} {before} → {after}", comparison.check)
+    });
+    let parts: Vec<String> = comparisons.chain(fix.verification.regressions.clone()).collect();
+    if parts.is_empty() { "no check could be repeated".to_owned() } else { parts.join(", ") }
+}
+
+fn effect_of_retries(behavior: &Behavior) -> Option<String> {
+    let without = behavior.observations.get(&Check::NodeDies)?.lost();
+    let with = behavior.with_retries.get(&Check::NodeDies)?.lost();
+    (with < without).then(|| format!("{without} → {with}"))
+}

@@ -1,0 +1,82 @@
+//! The report as JUnit XML: a test case for each workload and check.
+
+use std::time::Duration;
+
+use quick_junit::{NonSuccessKind, TestCase, TestCaseStatus, TestSuite};
+use squall_lab::report::junit::{non_success, to_xml};
+
+use super::text::explanation;
+use super::{FindingReport, Report, Verdict};
+
+/// Returns the report as JUnit XML.
+#[must_use]
+pub fn junit(report: &Report) -> String {
+    let mut suite = TestSuite::new("squall test");
+    suite.set_time(Duration::try_from_secs_f64(report.seconds).unwrap_or_default());
+    let class = |target: &str, title: &str| {
+        if report.targets.len() > 1 { format!("{target}: {title}") } else { title.to_owned() }
+    };
+    for workload in &report.workloads {
+        let is_own = |finding: &&FindingReport| {
+            finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title)
+        };
+        let own: Vec<&FindingReport> =
+            report.findings.iter().filter(is_own).filter(|finding| finding.is_open()).collect();
+        let class = class(&workload.target, &workload.title);
+        for row in &workload.rows {
+            let findings: Vec<&FindingReport> =
+                own.iter().copied().filter(|finding| finding.checks.contains(&row.check)).collect();
+            suite.add_test_case(of_findings(&class, row.title, &findings));
+        }
+        // What the manifests alone show belongs to no check.
+        let others: Vec<&FindingReport> = own
+            .iter()
+            .copied()
+            .filter(|finding| workload.rows.iter().all(|row| !finding.checks.contains(&row.check)))
+            .collect();
+        suite.add_test_cases((!others.is_empty()).then(|| of_findings(&class, "works", &others)));
+    }
+    let is_listed = |finding: &FindingReport| {
+        report
+            .workloads
+            .iter()
+            .any(|workload| finding.target == workload.target && finding.workload.as_ref() == Some(&workload.title))
+    };
+    for finding in report.findings.iter().filter(|finding| finding.is_open() && !is_listed(finding)) {
+        suite.add_test_case(of_findings("manifests", &format!("{}:{}", finding.file, finding.line), &[finding]));
+    }
+    for skipped in &report.skipped {
+        let mut status = TestCaseStatus::skipped();
+        status
+            .set_message(&skipped.reason)
+            .set_description(format!("{}:{}: {}", skipped.file, skipped.line, skipped.reason));
+        suite.add_test_case(case("not tested", &skipped.what, status));
+    }
+    if report.verdict == Verdict::Inconclusive || !report.warnings.is_empty() {
+        let body = [report.sentence.clone()].into_iter().chain(report.warnings.clone()).collect::<Vec<_>>().join("\n");
+        suite.add_test_case(case("squall", "machine", non_success(NonSuccessKind::Error, &report.sentence, &body)));
+    }
+    to_xml(suite)
+}
+
+/// Returns a test case that fails if one of the findings does. Advice goes to its output.
+fn of_findings(class: &str, name: &str, findings: &[&FindingReport]) -> TestCase {
+    let describe = |finding: &&FindingReport| {
+        format!("{}  {} [{}]\n{}\n", finding.label(), finding.headline(), finding.rule, explanation(finding).join("\n"))
+    };
+    let body = findings.iter().map(describe).collect::<Vec<_>>().join("\n");
+    if let Some(first) = findings.iter().find(|finding| finding.fails()) {
+        return case(class, name, non_success(NonSuccessKind::Failure, &first.message, &body));
+    }
+    let mut case = case(class, name, TestCaseStatus::success());
+    if !body.is_empty() {
+        case.set_system_out(body);
+    }
+    case
+}
+
+fn case(class: &str, name: &str, status: TestCaseStatus) -> TestCase {
+    let mut case = TestCase::new(name, status);
+    case.set_classname(class);
+    case
+}

@@ -1,0 +1,196 @@
+//! Writes changes as YAML that can be pasted: strategic merge patches for existing objects, and whole new objects.
+
+use std::collections::BTreeMap;
+
+use serde_json::{Map, Value};
+
+use super::escape::is_invisible;
+use crate::change::{Change, unescape};
+use crate::target::{Target, TargetKind};
+
+/// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
+const MERGE_KEYS: [&str; 2] = ["port", "name"];
+/// The fields that come first in a mapping, as people write them.
+const LEADING_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "name", "port"];
+/// The labels and fields whose value usually contains the name of a Helm release.
+const RELEASE_FIELDS: [&str; 4] = ["app", "app.kubernetes.io/instance", "name", "release"];
+
+/// Returns changes as YAML documents. Each patch begins with a comment that names its object.
+pub fn yaml(target: &Target, changes: &[Change]) -> String {
+    let mut patches: BTreeMap<usize, Value> = BTreeMap::new();
+    let mut documents = Vec::new();
+    for change in changes {
+        match change {
+            Change::Add(object) => documents.push(block(&templated(target, object, ""), 0)),
+            Change::Set { document, pointer, value } => {
+                let key = unescape(pointer.rsplit('/').next().unwrap_or_default());
+                let value = if key == "name" { value.clone() } else { templated(target, value, &key) };
+                insert(patches.entry(*document).or_default(), &target.documents[*document].json, pointer, value);
+            }
+            Change::Remove { document, pointer } => {
+                insert(patches.entry(*document).or_default(), &target.documents[*document].json, pointer, Value::Null);
+            }
+        }
+    }
+    let patches = patches
+        .iter()
+        .map(|(index, patch)| format!("# {}\n{}", super::visible(&target.documents[*index].title()), block(patch, 0)));
+    patches.chain(documents).collect::<Vec<_>>().join("---\n")
+}
+
+/// Puts a value into a patch. Each list item on the way gets the key by which it is merged.
+fn insert(patch: &mut Value, original: &Value, pointer: &str, value: Value) {
+    let Some(rest) = pointer.strip_prefix('/') else { return *patch = value };
+    let (part, rest) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
+    if part != "-" && !original.is_array() {
+        let name = unescape(part);
+        return insert(&mut patch[&name], &original[&name], rest, value);
+    }
+    let item = part.parse::<usize>().map_or(&Value::Null, |index| &original[index]);
+    let key = MERGE_KEYS.iter().find_map(|key| Some(((*key).to_owned(), item.get(key)?.clone())));
+    let mut items = patch.as_array().cloned().unwrap_or_default();
+    let position = key.as_ref().and_then(|(key, value)| items.iter().position(|item| item[key] == *value));
+    let position = position.unwrap_or_else(|| {
+        items.push(Map::from_iter(key).into());
+        items.len() - 1
+    });
+    insert(&mut items[position], item, rest, value);
+    *patch = items.into();
+}
+
+/// Replaces the release name that Squall rendered a chart with by the template expression for it.
+fn templated(target: &Target, value: &Value, field: &str) -> Value {
+    let TargetKind::Chart { release } = &target.kind else { return value.clone() };
+    match value {
+        Value::String(text) if RELEASE_FIELDS.contains(&field) => match text.strip_prefix(release.as_str()) {
+            Some(rest) if rest.is_empty() || rest.starts_with('-') => format!("{{{{ .Release.Name }}}}{rest}").into(),
+            _ => value.clone(),
+        },
+        Value::Object(fields) => {
+            fields.iter().map(|(name, field)| (name.clone(), templated(target, field, name))).collect()
+        }
+        _ => value.clone(),
+    }
+}
+
+/// Returns a mapping in block style, at an indentation.
+fn block(value: &Value, indentation: usize) -> String {
+    let mut fields: Vec<(&String, &Value)> = value.as_object().into_iter().flatten().collect();
+    fields.sort_by_key(|(name, _)| {
+        LEADING_FIELDS.iter().position(|leading| leading == name).unwrap_or(LEADING_FIELDS.len())
+    });
+    let spaces = " ".repeat(indentation);
+    let is_mapping = |value: &Value| value.as_object().is_some_and(|fields| !fields.is_empty());
+    let line = |(name, field): (&String, &Value)| {
+        let name = plain(name);
+        match field {
+            Value::Array(items) if !items.is_empty() && items.iter().all(is_mapping) => {
+                let items = items.iter().map(|item| format!("{spaces}- {}", block(item, indentation + 2).trim_start()));
+                format!("{spaces}{name}:\n{}", items.collect::<String>())
+            }
+            _ if is_mapping(field) => format!("{spaces}{name}:\n{}", block(field, indentation + 2)),
+            _ => format!("{spaces}{name}: {}\n", scalar(field)),
+        }
+    };
+    fields.into_iter().map(line).collect()
+}
+
+/// Returns a change as one line of YAML, from the first field on that the document lacks.
+pub fn one_line(target: &Target, change: &Change) -> String {
+    let (document, pointer, value) = match change {
+        Change::Add(object) => return scalar(object),
+        Change::Remove { pointer, .. } => {
+            return format!("remove {}", plain(&unescape(pointer.rsplit('/').next().unwrap_or_default())));
+        }
+        Change::Set { document, pointer, value } => (&target.documents[*document].json, pointer.as_str(), value),
+    };
+    let (mut pointer, mut text) = match pointer.strip_suffix("/-") {
+        Some(list) => (list, format!("[{}]", scalar(value))),
+        None => (pointer, scalar(value)),
+    };
+    while let Some((parent, name)) = pointer.rsplit_once('/') {
+        text = format!("{}: {text}", plain(&unescape(name)));
+        if document.pointer(parent).is_some_and(|parent| !parent.is_null()) {
+            break;
+        }
+        text = format!("{{{text}}}");
+        pointer = parent;
+    }
+    text
+}
+
+/// Returns a value as YAML on one line: `{sleep: {seconds: 5}}`.
+#[must_use]
+pub fn scalar(value: &Value) -> String {
+    match value {
+        Value::Object(fields) => {
+            let fields: Vec<String> =
+                fields.iter().map(|(name, field)| format!("{}: {}", plain(name), scalar(field))).collect();
+            format!("{{{}}}", fields.join(", "))
+        }
+        Value::Array(items) => format!("[{}]", items.iter().map(scalar).collect::<Vec<_>>().join(", ")),
+        Value::String(text) => plain(text),
+        other => other.to_string(),
+    }
+}
+
+/// Returns a string without quotes if YAML reads it back unchanged, and otherwise in double quotes.
+fn plain(text: &str) -> String {
+    let is_word = text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/')
+        && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c));
+    let is_keyword =
+        ["true", "false", "null", "yes", "no", "on", "off", "y", "n"].contains(&text.to_ascii_lowercase().as_str());
+    if is_word && !is_keyword {
+        return text.to_owned();
+    }
+    let quoted = Value::from(text).to_string().replace("##", "#\\u0023");
+    quoted.chars().map(|c| if is_invisible(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+    use squall_api::manifest;
+
+    use super::*;
+    use crate::target::Document;
+
+    fn target(kind: TargetKind) -> Target {
+        let json =
+            json!({"kind": "Pod", "metadata": {"name": "a"}, "spec": {"containers": [{"name": "x"}, {"name": "y1"}]}});
+        Target { kind, documents: vec![Document { json, ..Document::default() }], ..Target::default() }
+    }
+
+    #[test]
+    fn changes_to_one_object_form_one_patch_with_merge_keys() {
+        let set = |pointer: &str, value| Change::Set { document: 0, pointer: pointer.to_owned(), value };
+        let changes = [
+            set("/spec/containers/1/lifecycle/preStop", json!({"sleep": {"seconds": 5}})),
+            set("/spec/containers/1/args", json!(["a b"])),
+            set("/spec/list/-", json!({"key": "1"})),
+            Change::Remove { document: 0, pointer: "/spec/a~1b".to_owned() },
+        ];
+        let target = target(TargetKind::Manifests);
+        let container = json!({"name": "y1", "args": ["a b"], "lifecycle": {"preStop": {"sleep": {"seconds": 5}}}});
+        let expected = json!({"spec": {"containers": [container], "list": [{"key": "1"}], "a/b": null}});
+        assert_eq!(manifest::parse(&yaml(&target, &changes)).unwrap(), expected);
+        assert_eq!(one_line(&target, &changes[0]), "lifecycle: {preStop: {sleep: {seconds: 5}}}");
+    }
+
+    #[test]
+    fn a_new_object_of_a_chart_does_not_contain_the_test_release() {
+        let labels = json!({"app.kubernetes.io/instance": "test", "app.kubernetes.io/name": "tester", "env": "test"});
+        let change = Change::Add(json!({"metadata": {"name": "test-web"}, "labels": labels}));
+        let text = yaml(&target(TargetKind::Chart { release: "test".to_owned() }), &[change]);
+        let rendered = manifest::parse(&text.replace("{{ .Release.Name }}", "shop")).unwrap();
+        let labels = json!({"app.kubernetes.io/instance": "shop", "app.kubernetes.io/name": "tester", "env": "test"});
+        assert_eq!(rendered, json!({"metadata": {"name": "shop-web"}, "labels": labels}));
+    }
+
+    #[test]
+    fn a_value_reads_back_from_its_line() {
+        let value = json!([{"a/b": null}, "no", "8080", "a: b", "", 1.5, true, "\u{1b}\n::x ##[y]\u{9b}"]);
+        assert_eq!(manifest::parse(&scalar(&value)).unwrap(), value);
+        assert_eq!(super::super::visible(&scalar(&value)), scalar(&value));
+    }
+}

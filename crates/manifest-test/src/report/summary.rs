@@ -1,0 +1,47 @@
+//! The verdict, and the sentence that explains it.
+
+use super::{FindingStatus, Report, Verdict};
+use crate::finding::Severity;
+
+/// Returns the verdict on an otherwise complete report, and its sentence.
+pub fn judge(report: &Report) -> (Verdict, String) {
+    let errors = || report.findings.iter().filter(|finding| finding.fails());
+    let advice =
+        report.findings.iter().filter(|finding| finding.is_open() && finding.severity == Severity::Advice).count();
+    let accepted = report.findings.iter().filter(|finding| finding.status != FindingStatus::New).count();
+    let rows = || report.workloads.iter().flat_map(|workload| &workload.rows);
+    let tested = report.workloads.iter().filter(|workload| !workload.rows.is_empty()).count();
+    let scope = match tested {
+        0 => "no workload was tested".to_owned(),
+        _ => format!("{} tested in {}", count(tested, "workload"), count(rows().count(), "check")),
+    };
+    let (verdict, mut parts) = if errors().next().is_some() {
+        let fixes = errors().filter(|finding| finding.fix.is_some()).count();
+        let fixes = if fixes == 0 { String::new() } else { format!(", {fixes} with a verified fix") };
+        (Verdict::Fail, vec![format!("{}{fixes}", count(errors().count(), "error")), scope])
+    } else if let Some(warning) = report.warnings.first() {
+        (Verdict::Inconclusive, vec![warning.clone()])
+    } else if report.workloads.is_empty() {
+        let why = match report.skipped.first() {
+            Some(first) => format!("{}: {}", first.what, first.reason),
+            None => "the manifests have no Deployment, StatefulSet or DaemonSet".to_owned(),
+        };
+        (Verdict::Inconclusive, vec![format!("{scope} ({why})")])
+    } else {
+        let result = match rows().any(|row| row.lost > 0) {
+            _ if accepted > 0 => "no new errors",
+            true => "no avoidable errors",
+            false => "no errors",
+        };
+        (Verdict::Pass, vec![result.to_owned(), scope])
+    };
+    parts.extend((advice > 0).then(|| count(advice, "advisory finding")));
+    parts.extend((accepted > 0).then(|| format!("{} accepted", count(accepted, "finding"))));
+    parts.extend((!report.skipped.is_empty()).then(|| format!("{} skipped", report.skipped.len())));
+    (verdict, parts.join("; "))
+}
+
+/// Returns a number with a regular noun: `1 pod`, `2 pods`.
+pub fn count(number: usize, noun: &str) -> String {
+    format!("{number} {noun}{}", if number == 1 { "" } else { "s" })
+}

@@ -1,0 +1,125 @@
+//! The report for a terminal or a CI log. The summary comes last.
+
+use super::{FindingReport, FindingStatus, Report, Row, Verdict, WorkloadReport};
+use crate::finding::Severity;
+
+/// With more workloads than this, each gets one line instead of a table.
+const MAX_TABLES: usize = 3;
+/// The number of checks on that line.
+const MAX_CHECKS_ON_LINE: usize = 4;
+
+/// Returns the report as plain text.
+#[must_use]
+pub fn text(report: &Report) -> String {
+    let has_tables = report.verdict != Verdict::Pass && report.workloads.len() <= MAX_TABLES;
+    let mut lines = Vec::new();
+    for target in &report.targets {
+        lines.push(format!("== {} ({})", target.name, target.about));
+        for workload in report.workloads.iter().filter(|workload| workload.target == target.name) {
+            lines.extend(if has_tables { table(workload) } else { vec![one_line(workload)] });
+        }
+        let own: Vec<&FindingReport> = report.findings.iter().filter(|finding| finding.target == target.name).collect();
+        let mut open: Vec<&FindingReport> = own.iter().copied().filter(|finding| finding.is_open()).collect();
+        open.sort_by_key(|finding| finding.severity);
+        for finding in &open {
+            lines.extend([String::new(), format!("{}  {} [{}]", finding.label(), finding.headline(), finding.rule)]);
+            lines.extend(explanation(finding).into_iter().map(|line| format!("  {line}")));
+        }
+        lines.extend((!open.is_empty()).then(String::new));
+        for finding in own.iter().filter(|finding| finding.status != FindingStatus::New) {
+            let reason = finding.reason.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default();
+            lines.push(format!("{}  {} [{}]{reason}", finding.label(), finding.headline(), finding.rule));
+        }
+        lines.extend(notes(&own).into_iter().map(|note| format!("NOTE  {note}")));
+    }
+    lines.extend(footnotes(report).map(|(label, text)| format!("{label}  {text}")));
+    lines.push(format!("{}: {} ({:.0} s)", report.verdict.label(), report.sentence, report.seconds));
+    lines.join("\n") + "\n"
+}
+
+/// Returns what applies to the whole test, each with its label.
+pub fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
+    let lists = [
+        ("NOT TESTED", &report.untested),
+        ("PROGRAM", &report.programs),
+        ("ASSUMED", &report.assumed),
+        ("WARNING", &report.warnings),
+    ];
+    lists.into_iter().flat_map(|(label, texts)| texts.iter().map(move |text| (label, text)))
+}
+
+/// Returns the notes among some findings. A note that several workloads share appears once.
+pub fn notes(findings: &[&FindingReport]) -> Vec<String> {
+    let mut groups: Vec<(&FindingReport, Vec<&str>)> = Vec::new();
+    for note in
+        findings.iter().filter(|finding| finding.severity == Severity::Note && finding.status == FindingStatus::New)
+    {
+        let workload = note.workload.as_deref().unwrap_or_default();
+        match groups.iter_mut().find(|(first, _)| first.message == note.message) {
+            Some((_, workloads)) => workloads.push(workload),
+            None => groups.push((note, vec![workload])),
+        }
+    }
+    let sentence = |(note, workloads): &(&FindingReport, Vec<&str>)| {
+        let detail = note.details.first().filter(|_| workloads.len() == 1).map(|detail| format!(" ({detail})"));
+        format!("{}: {}{}", workloads.join(", "), note.message, detail.unwrap_or_default())
+    };
+    groups.iter().map(sentence).collect()
+}
+
+/// Returns the lines below the headline of a finding. JUnit and SARIF use them too.
+pub fn explanation(finding: &FindingReport) -> Vec<String> {
+    let mut lines: Vec<String> = finding.details.iter().map(|line| format!("| {line}").trim_end().to_owned()).collect();
+    let indented = |yaml: &str| yaml.lines().map(|line| format!("  {line}")).collect::<Vec<_>>();
+    lines.extend(evidence(finding));
+    if let Some(fix) = &finding.fix {
+        lines.push(format!("FIX (verified: {})", fix.verified));
+        lines.extend(indented(&fix.yaml));
+        lines.extend(fix.trade_off.iter().map(|trade_off| format!("trade-off: {trade_off}")));
+    }
+    if let Some(decision) = &finding.decision {
+        lines.push(format!("DECIDE  {}", decision.text));
+        lines.extend(indented(&decision.yaml));
+    }
+    lines
+}
+
+/// Returns where a finding about a workload was seen, and what it rests on.
+pub fn evidence(finding: &FindingReport) -> Option<String> {
+    let checks: Vec<&str> = finding.checks.iter().map(|check| check.name()).collect();
+    let seen = if checks.is_empty() { String::new() } else { format!("seen in: {}; ", checks.join(", ")) };
+    finding.workload.as_ref().map(|_| format!("{seen}basis: {}", finding.basis))
+}
+
+fn table(workload: &WorkloadReport) -> Vec<String> {
+    let mut lines = vec![format!("{}: {}", workload.title, workload.about)];
+    let mut previous = "";
+    for row in &workload.rows {
+        let is_repeated = !row.why.is_empty() && std::mem::replace(&mut previous, &row.why) == row.why;
+        let lost = if row.requests == 0 { "-".to_owned() } else { format!("{} lost", row.lost) };
+        let why = if is_repeated { "same cause as above" } else { &row.why };
+        lines.push(format!("  {:<27}{lost:>10}   {why}", row.title).trim_end().to_owned());
+        let log = row.causes.first().filter(|_| !is_repeated).into_iter().flat_map(|cause| &cause.log);
+        lines.extend(log.map(|line| format!("      | {line}")));
+    }
+    lines.extend(workload.failure.iter().map(|failure| format!("  never works: {failure}")));
+    lines
+}
+
+fn one_line(workload: &WorkloadReport) -> String {
+    let mut lossy: Vec<&Row> = workload.rows.iter().filter(|row| row.lost > 0).collect();
+    lossy.sort_by_key(|row| (!row.is_bad, std::cmp::Reverse(row.lost)));
+    let worst: Vec<String> =
+        lossy.iter().take(MAX_CHECKS_ON_LINE).map(|row| format!("{} {}", row.check, row.lost)).collect();
+    let checks = super::summary::count(workload.rows.len(), "check");
+    let result = match &workload.failure {
+        Some(failure) => format!("never works: {failure}"),
+        None if workload.rows.iter().all(|row| row.requests == 0) => checks,
+        None if lossy.is_empty() => format!("no request lost in {checks}"),
+        None => {
+            let more = if lossy.len() > worst.len() { ", …" } else { "" };
+            format!("requests lost in {} of {checks}: {}{more}", lossy.len(), worst.join(", "))
+        }
+    };
+    format!("{}: {}; {result}", workload.title, workload.about)
+}

@@ -1,0 +1,52 @@
+//! Paths relative to the root of the repository, which stay the same wherever a test is started.
+
+use std::path::{Component, Path, PathBuf};
+
+/// The repository around a working directory.
+#[derive(Debug, Clone, Default)]
+pub struct Repository {
+    root: PathBuf,
+    working_directory: PathBuf,
+}
+
+impl Repository {
+    /// Finds the closest directory with `.git`. Without one, the working directory is the root.
+    #[must_use]
+    pub fn around(working_directory: &Path) -> Self {
+        let root = working_directory.ancestors().find(|directory| directory.join(".git").exists());
+        Self { root: root.unwrap_or(working_directory).to_owned(), working_directory: working_directory.to_owned() }
+    }
+
+    /// Returns a path relative to the root, or as an absolute path if it is outside the repository.
+    #[must_use]
+    pub fn relative(&self, path: &str) -> String {
+        let mut absolute = PathBuf::new();
+        for component in self.working_directory.join(path).components() {
+            match component {
+                Component::ParentDir => drop(absolute.pop()),
+                other => absolute.push(other),
+            }
+        }
+        let relative = absolute.strip_prefix(&self.root).unwrap_or(&absolute).to_string_lossy();
+        if relative.is_empty() { ".".to_owned() } else { relative.into_owned() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_is_the_same_from_any_directory() {
+        let repository = Repository { root: "/repo".into(), working_directory: "/repo/k8s".into() };
+        for (path, expected) in [
+            ("./web.yaml", "k8s/web.yaml"),
+            ("overlays/prod/../../base/a.yaml", "k8s/base/a.yaml"),
+            ("/repo/chart", "chart"),
+            ("..", "."),
+            ("../../other.yaml", "/other.yaml"),
+        ] {
+            assert_eq!(repository.relative(path), expected);
+        }
+    }
+}

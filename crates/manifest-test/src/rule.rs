@@ -1,0 +1,140 @@
+//! The rules, with the texts that describe each. `rules` has their logic.
+
+use std::fmt::{self, Display};
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
+
+/// Declares [`Rule`] with the identifier, problem and remedy of each variant.
+macro_rules! rules {
+    ($($variant:ident { $id:literal, $problem:literal, $remedy:literal })*) => {
+        /// A kind of finding.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+        pub enum Rule {
+            $(#[doc = $problem] $variant,)*
+        }
+
+        impl Rule {
+            /// Every rule.
+            pub const ALL: &[Self] = &[$(Self::$variant),*];
+
+            /// Returns its identifier in reports, baselines and project files.
+            #[must_use]
+            pub const fn id(self) -> &'static str {
+                match self { $(Self::$variant => $id),* }
+            }
+
+            /// Returns the problem that it finds.
+            #[must_use]
+            pub const fn problem(self) -> &'static str {
+                match self { $(Self::$variant => $problem),* }
+            }
+
+            /// Returns what to do about the problem, in general.
+            #[must_use]
+            pub const fn remedy(self) -> &'static str {
+                match self { $(Self::$variant => $remedy),* }
+            }
+        }
+    };
+}
+
+rules! {
+    Refused { "refused", "A file cannot be read, or a cluster would reject an object.",
+        "Correct the line that the message names." }
+    Duplicate { "duplicate", "An object is defined twice.",
+        "Remove one definition, or test the files separately." }
+    NeverWorks { "never-works", "The pods of a workload cannot start.",
+        "Remove the cause that the diagnosis names." }
+    Selector { "selector", "A Service selects no pod, although it is meant for a workload.",
+        "Make its selector match the labels of the pod template." }
+    TargetPort { "target-port", "A Service points to a port that the pods do not declare.",
+        "Point `targetPort` to the port on which the app listens, and declare that port." }
+    Readiness { "readiness", "New pods receive requests before they listen.",
+        "Add a readiness probe." }
+    Startup { "startup", "The liveness probe kills a version that starts slowly.",
+        "Add a startup probe, which holds back the liveness probe until the app has started." }
+    DeepLiveness { "deep-liveness", "The liveness probe depends on a back end, so every pod restarts when that is down.",
+        "Probe only the process itself." }
+    DeepReadiness { "deep-readiness", "The readiness probe depends on a back end, so no pod is ready when that is down.",
+        "Probe only the process itself, if it can serve anything without the back end." }
+    PreStop { "pre-stop", "Pods exit while nodes still send them requests.",
+        "Delay SIGTERM with a `preStop` sleep, or let the app keep serving for a few seconds after it." }
+    GracePeriod { "grace-period", "Pods are killed before their `preStop` hook has finished.",
+        "Make `terminationGracePeriodSeconds` longer than the hook and the shutdown together." }
+    Strategy { "strategy", "A rollout removes all pods at once.",
+        "Use a rolling update that keeps a pod available." }
+    Replicas { "replicas", "The only pod goes down with its node.",
+        "Run two pods, if they can work side by side." }
+    Spread { "spread", "All pods run on one node or in one zone, and go down with it.",
+        "Add a topology spread constraint." }
+    OneZone { "one-zone", "All pods must run in one zone, and go down with it.",
+        "Allow a second zone, unless volumes or costs tie the pods to this one." }
+    DeadNode { "dead-node", "Pods tolerate a dead node for so long that they are not replaced.",
+        "Tolerate only the taints that the pods need, and `node.kubernetes.io/unreachable` for a limited time." }
+    Autoscaled { "autoscaled", "Applying the manifest removes the pods that an autoscaler has added.",
+        "Remove `replicas`, after handing the field over to the autoscaler." }
+    Budget { "budget", "A drain evicts all pods at once.",
+        "Add a PodDisruptionBudget." }
+    BlockingBudget { "blocking-budget", "A PodDisruptionBudget allows no eviction, so a drain never finishes.",
+        "Cover each pod by one budget, which lets at least one pod go." }
+    MinReady { "min-ready", "A version that crashes soon after it is ready replaces the pods that work.",
+        "Set `minReadySeconds`." }
+    Deadline { "deadline", "A slow rollout is reported as failed.",
+        "Raise `progressDeadlineSeconds`." }
+    Webhook { "webhook", "No pod can be created while an admission webhook is down.",
+        "Make the webhook highly available, and exempt what it does not need to see." }
+    SharedDisk { "shared-disk", "A rolling update starts a second pod on a volume that only one node can mount.",
+        "Use the strategy `Recreate`, or a volume that several nodes can mount." }
+    Stuck { "stuck", "An ordinary rollout does not finish.",
+        "Remove the cause that the diagnosis names." }
+    LostRequests { "lost-requests", "Requests fail in an ordinary rollout or drain, and no other rule explains it.",
+        "See the cause in the HTML report." }
+    Singleton { "singleton", "A workload runs as a single pod, and is down whenever that pod is replaced.",
+        "Deploy when an outage matters least, or make the app able to replicate." }
+    NoUsers { "no-users", "A workload receives no user traffic, so no requests were sent to it.",
+        "State `users: true` if one of its Services does carry user traffic." }
+    BadVersion { "bad-version", "A version that passes its probes can still fail users, which no manifest prevents.",
+        "Use a canary rollout, and let the ingress retry." }
+    NodeFailure { "node-failure", "A dead node's pods receive requests until the node is marked as not ready.",
+        "Let the ingress or the clients retry." }
+    StatefulSetUndo { "stateful-set-undo", "A StatefulSet keeps waiting for a broken pod, even after an undo.",
+        "Delete that pod after the undo." }
+    Quota { "quota", "A rollout stalls while the quota of its namespace is full.",
+        "Leave room in the quota for the surge pods." }
+}
+
+impl Display for Rule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.pad(self.id())
+    }
+}
+
+impl Serialize for Rule {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.id())
+    }
+}
+
+impl<'de> Deserialize<'de> for Rule {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let id = String::deserialize(deserializer)?;
+        Self::ALL.iter().copied().find(|rule| rule.id() == id).ok_or_else(|| {
+            let ids: Vec<&str> = Self::ALL.iter().map(|rule| rule.id()).collect();
+            de::Error::custom(format!("no rule is named {id:?}; there are: {}", ids.join(", ")))
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Check;
+
+    #[test]
+    fn the_manual_describes_every_rule_and_check() {
+        let manual = [include_str!("../../../docs/test.md"), include_str!("../../../docs/test-rules.md")].concat();
+        for name in Rule::ALL.iter().map(|rule| rule.id()).chain(Check::ALL.iter().map(|check| check.name())) {
+            assert!(manual.contains(&format!("| `{name}` |")), "{name}");
+        }
+    }
+}

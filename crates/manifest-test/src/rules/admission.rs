@@ -1,0 +1,25 @@
+//! Admission webhooks that keep pods from being created.
+
+use super::Case;
+use crate::check::{Check, intercepts};
+use crate::finding::{Finding, Symptom};
+use crate::model::text;
+use crate::rule::Rule;
+
+/// No pod can be created while a webhook that must respond is down.
+pub fn webhook(case: &Case<'_>) -> Option<Finding> {
+    let checks = case.showing(Symptom::Stall, &[Check::Webhook])?;
+    let mut webhooks = case.model.webhooks.iter();
+    let webhook = webhooks
+        .find(|webhook| webhook.json["failurePolicy"] != "Ignore" && intercepts(&webhook.json, case.workload))?;
+    let name = text(&webhook.json, "/name");
+    let pointer = format!("/webhooks/{}/failurePolicy", webhook.index);
+    let document = case.model.document(webhook.document);
+    // A validating webhook enforces a policy, and an explicit `Fail` was chosen. Only an inherited default is a mistake.
+    let is_deliberate = document.kind() == "ValidatingWebhookConfiguration" || !document.text(&pointer).is_empty();
+    let message = format!("no pod of {} can be created while the webhook {name} is down", case.workload.title);
+    let text = "failurePolicy: Ignore keeps rollouts going, but admits pods unchecked and unchanged whenever the webhook is \
+                down. If the webhook protects anything, write failurePolicy: Fail, and run it with several replicas.";
+    let finding = case.finding_in(webhook.document, Rule::Webhook, &pointer, message, checks).caused_by(name);
+    Some(finding.advice_if(is_deliberate).with_decision(text, Vec::new()))
+}

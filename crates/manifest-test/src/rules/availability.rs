@@ -1,0 +1,165 @@
+//! How many pods there are, and where they run when a node or a zone fails.
+
+use serde_json::{Value, json};
+use squall_lab::scenario::Rolled;
+use squall_referee::evidence::Breaker;
+
+use super::{Case, POD};
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::model::{HOSTNAME_LABEL, Pin, ZONE_LABEL};
+use crate::rule::Rule;
+
+const GAP: Symptom = Symptom::Lost(Breaker::Gap);
+/// How long Kubernetes leaves a pod on a dead node by default, in seconds.
+const DEFAULT_TOLERATION_SECONDS: i64 = 300;
+/// The minor version of Kubernetes from which `nodeTaintsPolicy` and `matchLabelKeys` are on by default.
+const SPREAD_POLICIES_SINCE: u32 = 27;
+
+/// The only pod goes down with its node.
+pub fn replicas(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    if !case.is_server()
+        || workload.kind == Rolled::DaemonSet
+        || workload.replicas != 1
+        || workload.pin() == Some(Pin::Node)
+    {
+        return None;
+    }
+    let checks = case.showing(GAP, &[Check::Drain, Check::NodeDies, Check::Zone])?;
+    let message = "the only pod goes down with its node, and its replacement takes a while";
+    let finding = match &workload.autoscaler {
+        Some(autoscaler) => {
+            case.finding_in(autoscaler.document, Rule::Replicas, autoscaler.min_pointer, message, checks)
+        }
+        None => case.finding(Rule::Replicas, "/spec/replicas", message, checks),
+    };
+    Some(match second_pod(case) {
+        Ok(changes) => finding.with_fix(changes, GAP, Some(SECOND_POD_TRADE_OFF)),
+        Err(obstacle) => {
+            finding.with_decision(format!("A second pod would avoid the outage, but {obstacle}."), Vec::new())
+        }
+    })
+}
+
+/// What a second pod costs.
+pub const SECOND_POD_TRADE_OFF: &str =
+    "two pods serve side by side; if the app cannot do that, state `singleton: true`";
+
+/// Returns the changes that give a workload a second pod, or why that may not be safe.
+pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
+    let workload = case.workload;
+    if !case.is_server() || workload.pin() == Some(Pin::Node) {
+        return Err("the workload is meant to run once");
+    }
+    if workload.permissions.writes && !workload.elects_leader() {
+        return Err(
+            "the app writes to the Kubernetes API and shows no leader election: check that it supports several replicas",
+        );
+    }
+    if case.has_exclusive_claim() {
+        return Err("it would share a volume that only one node can mount");
+    }
+    let Some(autoscaler) = &workload.autoscaler else { return Ok(vec![case.set("/spec/replicas", 2)]) };
+    if autoscaler.max < 2 {
+        return Err("its autoscaler allows only one");
+    }
+    let minimum =
+        Change::Set { document: autoscaler.document, pointer: autoscaler.min_pointer.to_owned(), value: 2.into() };
+    let declared = (workload.declared_replicas == Some(1)).then(|| case.set("/spec/replicas", 2));
+    Ok([minimum].into_iter().chain(declared).collect())
+}
+
+/// Pods that share a node or a zone go down together.
+pub fn spread(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let pod = workload.pod();
+    if !case.is_server() || workload.kind == Rolled::DaemonSet || workload.replicas < 2 || workload.pin().is_some() {
+        return None;
+    }
+    let anti_affinity =
+        case.written(&format!("{POD}/affinity/podAntiAffinity")).map(Value::to_string).unwrap_or_default();
+    let key_of = |check: Check| if check == Check::Zone { ZONE_LABEL } else { HOSTNAME_LABEL };
+    let mut checks = case.showing(Symptom::Concentrated, &[Check::NodeDies, Check::Zone])?;
+    checks.retain(|check| {
+        let mut constraints = pod.topology_spread_constraints.iter();
+        !anti_affinity.contains(key_of(*check))
+            && constraints.all(|constraint| constraint.topology_key != key_of(*check))
+    });
+    let place = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
+    // The scheduler spreads pods by default. Without an affinity that outweighs this, they were together by chance.
+    let is_attracted = pod.affinity.as_ref().is_some_and(|affinity| {
+        let prefers_nodes = affinity
+            .node_affinity
+            .iter()
+            .any(|nodes| !nodes.preferred_during_scheduling_ignored_during_execution.is_empty());
+        prefers_nodes || affinity.pod_affinity.is_some()
+    });
+    let pointer = format!("{POD}/topologySpreadConstraints");
+    let finding =
+        case.finding(Rule::Spread, &pointer, format!("all pods ran {place}, and went down with it"), checks.clone());
+    let finding = finding.advice_if(!is_attracted);
+    let requires_company =
+        case.written(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution")).is_some();
+    if requires_company || case.has_exclusive_claim() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
+        let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume ties them together.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    let is_strict = |check: Check| is_attracted && check == Check::NodeDies;
+    let selector = case.written("/spec/selector")?;
+    let changes = checks.iter().map(|check| {
+        let mut constraint = json!({
+            "maxSkew": 1,
+            "topologyKey": key_of(*check),
+            "whenUnsatisfiable": if is_strict(*check) { "DoNotSchedule" } else { "ScheduleAnyway" },
+            // Otherwise a control-plane node counts as an empty node that no pod can use.
+            "nodeTaintsPolicy": "Honor",
+            "labelSelector": selector,
+        });
+        if workload.kind == Rolled::Deployment {
+            constraint["matchLabelKeys"] = json!(["pod-template-hash"]);
+        }
+        case.set(&format!("{pointer}/-"), constraint)
+    });
+    let trade_off = checks.iter().any(|check| is_strict(*check));
+    let trade_off = trade_off
+        .then_some("this overrides the affinity, and a pod stays Pending if the node that is next in turn is full");
+    Some(finding.with_fix(changes.collect(), Symptom::Concentrated, trade_off))
+}
+
+/// Pods that must run in one zone go down with it.
+pub fn one_zone(case: &Case<'_>) -> Option<Finding> {
+    let checks =
+        case.showing(GAP, &[Check::Zone]).filter(|_| case.is_server() && case.workload.pin() == Some(Pin::Zone))?;
+    let field = if case.workload.pod().node_selector.is_empty() { "affinity" } else { "nodeSelector" };
+    let text = "Allowing other zones avoids the outage. Traffic between zones may cost money, and a zonal volume cannot follow its pod.";
+    let finding = case.finding(
+        Rule::OneZone,
+        &format!("{POD}/{field}"),
+        "all pods must run in one zone, and go down with it",
+        checks,
+    );
+    Some(finding.with_decision(text, Vec::new()))
+}
+
+/// Pods that tolerate a dead node for a long time are not replaced.
+pub fn dead_node(case: &Case<'_>) -> Option<Finding> {
+    let (index, seconds) = case.workload.dead_node_toleration()?;
+    let is_long = seconds.is_none_or(|seconds| seconds > DEFAULT_TOLERATION_SECONDS);
+    let checks = case.showing(Symptom::Stall, &[Check::NodeLost]).filter(|_| is_long)?;
+    let (how_long, text) = match seconds {
+        Some(seconds) => (
+            format!("for {seconds} s"),
+            "A smaller tolerationSeconds replaces them sooner (the default is 300), and also evicts them in a short network outage.",
+        ),
+        None => (
+            "for ever".to_owned(),
+            "Replace this toleration by one for each taint that the pods need. Do not just remove it: it may be what admits \
+             them to their nodes.",
+        ),
+    };
+    let message = format!("pods stay on a dead node {how_long}, and are not replaced meanwhile");
+    let finding = case.finding(Rule::DeadNode, &format!("{POD}/tolerations/{index}"), message, checks);
+    Some(finding.advice_if(!case.is_server()).with_decision(text, Vec::new()))
+}

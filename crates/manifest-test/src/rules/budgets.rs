@@ -1,0 +1,126 @@
+//! PodDisruptionBudgets: how many pods a drain may evict at once.
+
+use serde_json::{Value, json};
+use squall_api::manifest;
+use squall_lab::scenario::Rolled;
+use squall_referee::evidence::Breaker;
+
+use super::Case;
+use super::availability::{SECOND_POD_TRADE_OFF, second_pod};
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::model::{Budget, Pin, Role};
+use crate::rule::Rule;
+use crate::target::TargetKind;
+
+/// The minor version of Kubernetes from which `unhealthyPodEvictionPolicy` is on by default.
+const EVICTION_POLICY_SINCE: u32 = 27;
+
+/// Without a budget, drains may evict every pod at once.
+pub fn missing(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let is_replicated = match workload.role {
+        Role::Server => workload.replicas > 1 || second_pod(case).is_ok(),
+        Role::ReplicatedStore => workload.replicas > 1,
+        Role::Singleton(_) | Role::Controller { .. } | Role::Worker => false,
+    };
+    if !is_replicated
+        || !workload.budgets.is_empty()
+        || workload.kind == Rolled::DaemonSet
+        || workload.pin() == Some(Pin::Node)
+    {
+        return None;
+    }
+    let symptom = Symptom::Lost(Breaker::Gap);
+    let checks = case.showing(symptom, &[Check::Drain])?;
+    let message = match workload.replicas {
+        1 => "it has no PodDisruptionBudget, so drains could evict a second pod together with the first",
+        _ => "it has no PodDisruptionBudget, so drains of several nodes evict all of its pods at once",
+    };
+    let finding = case.finding(Rule::Budget, "", message, checks);
+    if workload.shares_selector {
+        let text = "Its selector also matches other pods, which a budget would count and protect too. Give its pods a label of \
+                    their own, and add a budget with maxUnavailable: 1 for that label.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    // Only the workload's selector is immutable. Other labels, such as the version, change with the next release.
+    let mut spec = json!({"maxUnavailable": 1, "selector": case.written("/spec/selector")?});
+    if case.is_server() && case.has_kubernetes(EVICTION_POLICY_SINCE) {
+        // Otherwise pods that crash would block every drain.
+        spec["unhealthyPodEvictionPolicy"] = "AlwaysAllow".into();
+    }
+    let budget =
+        json!({"apiVersion": "policy/v1", "kind": "PodDisruptionBudget", "metadata": metadata(case), "spec": spec});
+    Some(finding.with_fix(
+        vec![Change::Add(budget)],
+        symptom,
+        Some("a drain waits until each evicted pod has been replaced"),
+    ))
+}
+
+/// Returns a free name, and the namespace only if the workload fixes its own.
+fn metadata(case: &Case<'_>) -> Value {
+    let object = &case.workload.object;
+    let target = &case.model.target;
+    let is_free = |name: &String| !case.model.objects_of("PodDisruptionBudget").any(|other| other.name == *name);
+    let stem = &case.workload.title;
+    let name = [stem.clone()].into_iter().chain((2..).map(|number| format!("{stem}-{number}"))).find(is_free);
+    let mut metadata = json!({"name": name});
+    let is_release_namespace = matches!(target.kind, TargetKind::Chart { .. }) && object.namespace == target.namespace;
+    if !manifest::meta(&case.model.document(object.document).json, "namespace").is_empty() && !is_release_namespace {
+        metadata["namespace"] = object.namespace.as_str().into();
+    }
+    metadata
+}
+
+/// A budget that allows no eviction blocks every drain.
+pub fn blocking(case: &Case<'_>) -> Option<Finding> {
+    let budget = case.model.blocking_budget(case.workload)?;
+    let checks = case.showing(Symptom::EvictionRefused, &[Check::Drain])?;
+    let (field, amount) = match (&budget.spec.max_unavailable, &budget.spec.min_available) {
+        (Some(amount), _) => ("maxUnavailable", amount),
+        (None, amount) => ("minAvailable", amount.as_ref()?),
+    };
+    let pointer = format!("/spec/{field}");
+    let pods = if budget.pods == 1 { "1 pod".to_owned() } else { format!("{} pods", budget.pods) };
+    let message = format!("{field}: {amount} of {pods} allows no eviction, so a drain never finishes");
+    let finding = case
+        .finding_in(budget.object.document, Rule::BlockingBudget, &pointer, message, checks)
+        .caused_by("no-eviction");
+    // A store of two members loses its quorum with either.
+    let is_delicate = budget.workloads.len() > 1 || (case.workload.role == Role::ReplicatedStore && budget.pods < 3);
+    let growth = if budget.pods == 1 { second_pod(case).ok() } else { Some(Vec::new()) };
+    let Some(mut changes) = growth.filter(|_| !is_delicate) else {
+        let text = "Allowing one eviction (maxUnavailable: 1) lets drains finish, and costs a short outage each time. Keep the \
+                    budget only if an operator is to move these pods by hand.";
+        return Some(finding.with_decision(text, Vec::new()));
+    };
+    let pods = budget.pods.max(2);
+    if (Budget { pods, ..budget.clone() }).allowed_evictions() == 0 {
+        let value: Value = match (field, amount.as_str()) {
+            ("maxUnavailable", _) => 1.into(),
+            (_, Some(_)) => format!("{}%", i64::from(pods - 1) * 100 / i64::from(pods)).into(),
+            (_, None) => (pods - 1).into(),
+        };
+        changes.push(Change::Set { document: budget.object.document, pointer, value });
+    }
+    let trade_off =
+        if budget.pods == 1 { SECOND_POD_TRADE_OFF } else { "the workload runs with one pod fewer during a drain" };
+    Some(finding.with_fix(changes, Symptom::EvictionRefused, Some(trade_off)))
+}
+
+/// Kubernetes refuses to evict a pod that several budgets cover.
+pub fn overlapping(case: &Case<'_>) -> Option<Finding> {
+    let [first, second, ..] = case.workload.budgets.as_slice() else { return None };
+    let [first, second] = [first, second].map(|index| &case.model.budgets[*index].object);
+    let message = format!(
+        "the pods of {} are also covered by the budget {}, and Kubernetes evicts no pod that has two, so a drain never finishes",
+        case.workload.title, first.name,
+    );
+    let finding = case.finding_in(second.document, Rule::BlockingBudget, "/spec/selector", message, Vec::new());
+    let finding = finding
+        .caused_by("two-budgets")
+        .with_decision("Remove one of the budgets, or narrow its selector.", Vec::new());
+    (case.workload.kind != Rolled::DaemonSet).then_some(finding)
+}

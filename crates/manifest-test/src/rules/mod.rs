@@ -1,0 +1,168 @@
+//! Derives findings from the model and the observations. Every function here is pure.
+//!
+//! A rule proposes a fix only if the change keeps everything that the manifest did, and is safe on any cluster. Otherwise it
+//! describes the decision that the user has to make. The modules group the rules by what they are about.
+
+mod admission;
+mod availability;
+mod budgets;
+mod probes;
+mod rollouts;
+mod services;
+mod shutdown;
+mod unavoidable;
+mod unexplained;
+
+#[cfg(test)]
+mod fixtures;
+#[cfg(test)]
+mod properties;
+#[cfg(test)]
+mod tests;
+
+use serde_json::Value;
+
+use crate::change::Change;
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::model::{Model, Problem, ProblemKind, Role, Singleton, Workload};
+use crate::observation::Behavior;
+use crate::rule::Rule;
+
+/// The JSON pointer of the pod specification in a workload.
+const POD: &str = "/spec/template/spec";
+
+/// The rules that find at most one thing in a workload, in the order of the report.
+const RULES: &[fn(&Case<'_>) -> Option<Finding>] = &[
+    unexplained::never_works,
+    services::selector,
+    services::target_port,
+    probes::readiness,
+    probes::startup,
+    probes::deep_liveness,
+    probes::deep_readiness,
+    shutdown::pre_stop,
+    shutdown::grace_period,
+    rollouts::strategy,
+    rollouts::shared_disk,
+    availability::replicas,
+    availability::spread,
+    availability::one_zone,
+    availability::dead_node,
+    rollouts::autoscaled,
+    budgets::missing,
+    budgets::blocking,
+    budgets::overlapping,
+    rollouts::min_ready,
+    rollouts::deadline,
+    admission::webhook,
+    unexplained::stuck,
+];
+
+/// Returns the findings of a target. `behaviors` has one entry for each workload.
+#[must_use]
+pub fn find(model: &Model, behaviors: &[Behavior]) -> Vec<Finding> {
+    let mut findings: Vec<Finding> = model.problems.iter().map(of_problem).collect();
+    for (index, (workload, behavior)) in model.workloads.iter().zip(behaviors).enumerate() {
+        let case = Case { model, index, workload, behavior };
+        let explained: Vec<Finding> = RULES.iter().filter_map(|rule| rule(&case)).collect();
+        let unexplained = unexplained::lost_requests(&case, &explained);
+        findings.extend(explained.into_iter().chain(unexplained).chain(unavoidable::notes(&case)));
+    }
+    findings
+}
+
+fn of_problem(problem: &Problem) -> Finding {
+    let rule = match problem.kind {
+        ProblemKind::Rejected | ProblemKind::IgnoredField => Rule::Refused,
+        ProblemKind::Conflict | ProblemKind::Repetition => Rule::Duplicate,
+    };
+    let mut lines = problem.message.lines().map(str::to_owned);
+    let finding =
+        Finding::new(rule, problem.object.clone(), problem.location.clone(), lines.next().unwrap_or_default());
+    let cause = if rule == Rule::Refused { finding.message.clone() } else { String::new() };
+    Finding { details: lines.collect(), cause, ..finding }
+        .advice_if(matches!(problem.kind, ProblemKind::IgnoredField | ProblemKind::Repetition))
+}
+
+/// Everything that is known about one workload.
+struct Case<'a> {
+    model: &'a Model,
+    index: usize,
+    workload: &'a Workload,
+    behavior: &'a Behavior,
+}
+
+impl Case<'_> {
+    /// Returns those of some checks that show a symptom; `None` if none does.
+    fn showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
+        let shows = |check: &Check| self.behavior.observations.get(check).is_some_and(|seen| symptom.measure(seen) > 0);
+        Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
+    }
+
+    /// Returns an error at a field of the workload.
+    fn finding(&self, rule: Rule, pointer: &str, message: impl Into<String>, checks: Vec<Check>) -> Finding {
+        let finding = self.finding_in(self.workload.object.document, rule, pointer, message, checks);
+        match pointer.starts_with(&self.in_container("")) {
+            true => Finding {
+                object: format!("{}, container {}", finding.object, self.workload.container().name),
+                ..finding
+            },
+            false => finding,
+        }
+    }
+
+    /// Returns an error at a field of any document.
+    fn finding_in(
+        &self,
+        document: usize,
+        rule: Rule,
+        pointer: &str,
+        message: impl Into<String>,
+        checks: Vec<Check>,
+    ) -> Finding {
+        let document = self.model.document(document);
+        let finding = Finding::new(rule, document.title(), document.location(pointer), message.into());
+        Finding { workload: Some(self.index), checks, ..finding }
+    }
+
+    /// Returns the JSON pointer of a field of the main container.
+    fn in_container(&self, pointer: &str) -> String {
+        format!("{POD}/containers/{}{pointer}", self.workload.main)
+    }
+
+    /// Returns a field of the workload as the user wrote it, without defaults.
+    fn written(&self, pointer: &str) -> Option<&Value> {
+        self.model.document(self.workload.object.document).json.pointer(pointer).filter(|value| !value.is_null())
+    }
+
+    /// Returns a change of a field of the workload.
+    fn set(&self, pointer: &str, value: impl Into<Value>) -> Change {
+        Change::Set { document: self.workload.object.document, pointer: pointer.to_owned(), value: value.into() }
+    }
+
+    /// Whether its pods are interchangeable and serve users.
+    fn is_server(&self) -> bool {
+        self.workload.role == Role::Server
+    }
+
+    /// Whether a new pod takes over from an old one in a rollout, so that probes and hooks can prevent every loss.
+    fn hands_over(&self) -> bool {
+        let overlaps = self.workload.limits().is_some_and(|limits| limits.max_unavailable == 0);
+        self.is_server() || (self.workload.role == Role::Singleton(Singleton::LocalState) && overlaps)
+    }
+
+    fn is_real(&self) -> bool {
+        self.workload.program().is_some()
+    }
+
+    /// Whether the user's Kubernetes has at least a minor version.
+    fn has_kubernetes(&self, minor: u32) -> bool {
+        self.model.kubernetes_minor.is_none_or(|own| own >= minor)
+    }
+
+    /// Whether one of its claims can be mounted on only one node, as far as the manifests say.
+    fn has_exclusive_claim(&self) -> bool {
+        self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))
+    }
+}

@@ -1,0 +1,80 @@
+//! Probes: which pods receive requests, and which are restarted.
+
+use serde_json::json;
+use squall_api::core::v1::Probe;
+use squall_referee::evidence::Breaker;
+
+use super::Case;
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::rule::Rule;
+
+/// How long the proposed startup probe waits, in seconds.
+const STARTUP_SECONDS: u32 = 300;
+
+/// Without a readiness probe, a pod receives requests as soon as it runs.
+pub fn readiness(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let is_gated = workload.running_containers().any(|container| container.readiness_probe.is_some())
+        || workload.container().startup_probe.is_some()
+        || !workload.pod().readiness_gates.is_empty();
+    let port = workload.entry.as_ref()?.container_port.filter(|_| case.hands_over() && !is_gated)?;
+    let symptom = Symptom::Lost(Breaker::EarlyStart);
+    let candidates =
+        [Check::Rollout, Check::NeverReady, Check::SlowStart, Check::Failover, Check::Scale, Check::Undo, Check::Drain];
+    let checks = case.showing(symptom, &candidates)?;
+    let pointer = case.in_container("/readinessProbe");
+    let finding = case.finding(Rule::Readiness, &pointer, "new pods receive requests before they listen", checks);
+    let assumption =
+        (!case.is_real() && workload.facts.starts_in.is_none()).then_some("the app takes a moment until it listens");
+    let change = case.set(&pointer, json!({"tcpSocket": {"port": port}}));
+    Some(Finding { assumption, ..finding }.with_fix(vec![change], symptom, None))
+}
+
+/// A liveness probe kills an app that starts slowly, unless a startup probe holds it back.
+pub fn startup(case: &Case<'_>) -> Option<Finding> {
+    let container = case.workload.container();
+    let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;
+    let checks = case.showing(Symptom::Restarts, &[Check::SlowStart])?;
+    let mut probe = case.written(&case.in_container("/livenessProbe"))?.as_object()?.clone();
+    probe.remove("initialDelaySeconds");
+    probe.insert(
+        "failureThreshold".to_owned(),
+        STARTUP_SECONDS.div_ceil(liveness.period_seconds.max(1).unsigned_abs()).into(),
+    );
+    let pointer = case.in_container("/startupProbe");
+    let finding =
+        case.finding(Rule::Startup, &pointer, "the liveness probe keeps killing a version that starts slowly", checks);
+    let finding =
+        Finding { assumption: Some("a start may take 40 s, as with a cold cache"), ..finding }.advice_if(true);
+    let trade_off = "a pod that hangs while it starts is restarted only after five minutes";
+    Some(finding.with_fix(vec![case.set(&pointer, probe)], Symptom::Restarts, Some(trade_off)))
+}
+
+/// A liveness probe that depends on a back end restarts every pod when that is down.
+pub fn deep_liveness(case: &Case<'_>) -> Option<Finding> {
+    case.workload.container().liveness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
+    let checks = case.showing(Symptom::Restarts, &[Check::BackEnd])?;
+    let message = "the liveness probe depends on a back end, so every pod is restarted when that is down";
+    let text = "Probe only the process itself, for example with `tcpSocket`. The app must then reconnect to its back end by \
+                itself, since no restart will do that for it.";
+    let finding = case.finding(Rule::DeepLiveness, &case.in_container("/livenessProbe"), message, checks);
+    Some(finding.advice_if(case.workload.entry.is_none()).with_decision(text, Vec::new()))
+}
+
+/// A readiness probe that depends on a back end takes every pod out of service when that is down.
+pub fn deep_readiness(case: &Case<'_>) -> Option<Finding> {
+    case.workload.container().readiness_probe.as_deref().filter(|probe| is_deep(case, probe))?;
+    let checks = case.showing(Symptom::AnyLost, &[Check::BackEnd])?;
+    let message = "the readiness probe depends on a back end, so no pod receives requests when that is down";
+    let text = "If the app can serve anything without its back end, probe only the process itself. A new version that \
+                cannot reach the back end will then be rolled out too.";
+    let finding = case.finding(Rule::DeepReadiness, &case.in_container("/readinessProbe"), message, checks);
+    let assumption = (!case.is_real()).then_some("the app can serve requests without its back end");
+    Some(Finding { assumption, ..finding }.with_decision(text, Vec::new()))
+}
+
+fn is_deep(case: &Case<'_>, probe: &Probe) -> bool {
+    let is_stated = probe.handler.http_get.is_some() && !case.workload.facts.probes_need.is_empty();
+    is_stated || case.model.probed_dependency(case.workload, probe).is_some()
+}

@@ -1,0 +1,146 @@
+//! How a rollout replaces pods, how fast it goes, and when it counts as failed.
+
+use squall_api::intstr::IntOrString;
+use squall_api::limits::rounded_up;
+use squall_lab::scenario::Rolled;
+use squall_referee::evidence::Breaker;
+
+use super::Case;
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::model::Strategy;
+use crate::plan::tested_replicas;
+use crate::rule::Rule;
+
+const GAP: Symptom = Symptom::Lost(Breaker::Gap);
+/// The proposed `minReadySeconds`.
+const MIN_READY_SECONDS: i32 = 10;
+/// Kubernetes' default progress deadline, in seconds.
+const DEFAULT_DEADLINE_SECONDS: i32 = 600;
+/// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
+const ROOMY_DEADLINE_SECONDS: i32 = 120;
+
+/// A strategy that removes all pods before new ones are ready.
+pub fn strategy(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let limits = workload.limits();
+    let is_recreate = workload.strategy == Strategy::Recreate;
+    if !case.is_server() || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas)) {
+        return None;
+    }
+    let checks = case.showing(GAP, &[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;
+    let (pointer, message, cause) = match is_recreate {
+        true => ("/spec/strategy/type", "all old pods exit before the first new one starts", "recreate"),
+        false => {
+            ("/spec/strategy/rollingUpdate/maxUnavailable", "a rollout may remove all pods at once", "max-unavailable")
+        }
+    };
+    let finding = case.finding(Rule::Strategy, pointer, message, checks).caused_by(cause);
+    // An additional pod may find no node, or no quota.
+    let may_surge = workload.exclusion().is_none()
+        && !case.model.quota_namespaces.contains(&workload.object.namespace)
+        && limits.is_none_or(|limits| limits.max_surge > 0);
+    let value = match is_recreate {
+        _ if case.has_exclusive_claim() => None,
+        true => may_surge.then(|| "RollingUpdate".into()),
+        false if may_surge => Some(serde_json::Value::from(0)),
+        false => (workload.replicas > 1).then(|| 1.into()),
+    };
+    Some(match value {
+        Some(value) => {
+            let trade_off = "the old and the new version run side by side for a while, and must be compatible";
+            finding.with_fix(vec![case.set(pointer, value)], GAP, Some(trade_off))
+        }
+        None => finding.advice_if(case.has_exclusive_claim()).with_decision(
+            "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, anti-affinity, \
+             maxSurge and quota allow that before you change the strategy.",
+            Vec::new(),
+        ),
+    })
+}
+
+/// A new pod that must be ready before the old one goes cannot get the old one's volume on another node.
+pub fn shared_disk(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let has_pod_affinity = workload.pod().affinity.as_ref().is_some_and(|affinity| affinity.pod_affinity.is_some());
+    workload.limits().filter(|limits| limits.max_unavailable == 0 && workload.pin().is_none() && !has_pod_affinity)?;
+    let claim = workload.claims().find(|claim| case.model.is_claim_shareable(workload, claim) == Some(false))?;
+    let message = format!(
+        "a rollout starts the new pod while the old one holds the ReadWriteOnce claim {claim}: on another node it cannot \
+         attach the volume, and on the same node both pods use it"
+    );
+    let text = "The strategy Recreate avoids both, and costs an outage in each rollout.";
+    Some(
+        case.finding(Rule::SharedDisk, "/spec/strategy", message, Vec::new())
+            .advice_if(true)
+            .with_decision(text, Vec::new()),
+    )
+}
+
+/// Applying a manifest with `replicas` removes what an autoscaler has added.
+pub fn autoscaled(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let declared = workload.declared_replicas.filter(|_| workload.autoscaler.is_some())?;
+    let checks = case.showing(Symptom::Shrunk, &[Check::Autoscaler])?;
+    let message = format!("each apply resets the number of pods to {declared}, whatever the autoscaler has added");
+    let text = format!(
+        "Removing `replicas` ends that, but the first apply without the field scales the workload down to 1 pod. So first \
+         remove the field with `kubectl apply edit-last-applied {}/{}`; with Helm or server-side apply, follow \"Migrating \
+         Deployments and StatefulSets to horizontal autoscaling\" in Kubernetes' documentation.",
+        workload.object.kind.info().singular,
+        workload.object.name,
+    );
+    Some(case.finding(Rule::Autoscaled, "/spec/replicas", message, checks).with_decision(text, Vec::new()))
+}
+
+/// A version that crashes after a few seconds replaces working pods, if each new pod counts as available at once.
+pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let tested = tested_replicas(workload);
+    let unavailable = match workload.kind {
+        Rolled::Deployment => workload.limits()?.max_unavailable,
+        Rolled::DaemonSet => {
+            let amount = &workload.object.json["spec"]["updateStrategy"]["rollingUpdate"]["maxUnavailable"];
+            rounded_up(&serde_json::from_value::<IntOrString>(amount.clone()).ok()?, tested)
+        }
+        Rolled::StatefulSet => return None,
+    };
+    let symptom = Symptom::Replaced { tolerated: usize::try_from(unavailable).ok()? };
+    let is_short = case.is_server() && workload.min_ready_seconds < MIN_READY_SECONDS;
+    let checks = case.showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
+    let pointer = "/spec/minReadySeconds";
+    let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
+    // Any positive value catches some crashes. That ours comes after eight seconds is no reason to fail.
+    let is_set = workload.min_ready_seconds > 0;
+    let finding = case.finding(Rule::MinReady, pointer, message, checks).advice_if(is_set);
+    let finding = Finding { assumption: is_set.then_some("a broken version crashes after 8 s"), ..finding };
+    Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < ROOMY_DEADLINE_SECONDS) {
+        true => {
+            finding.with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new())
+        }
+        false => finding.with_fix(
+            vec![case.set(pointer, MIN_READY_SECONDS)],
+            symptom,
+            Some("each step of a rollout takes 10 s longer"),
+        ),
+    })
+}
+
+/// A rollout is reported as failed although it is only slow.
+pub fn deadline(case: &Case<'_>) -> Option<Finding> {
+    let seconds = case.workload.progress_deadline_seconds.filter(|seconds| *seconds < DEFAULT_DEADLINE_SECONDS)?;
+    let mut checks = case.showing(Symptom::DeadlineExceeded, &[Check::Rollout, Check::SlowStart])?;
+    checks.retain(|check| case.showing(Symptom::Stall, &[*check]).is_none());
+    let is_only_slow_start = *checks.first()? == Check::SlowStart;
+    let pointer = "/spec/progressDeadlineSeconds";
+    let message = format!("a rollout is reported as failed after {seconds} s, although it is only slow");
+    let finding = case.finding(Rule::Deadline, pointer, message, checks).advice_if(is_only_slow_start);
+    let finding =
+        Finding { assumption: is_only_slow_start.then_some("a start may take 40 s, as with a cold cache"), ..finding };
+    let change = case.set(pointer, DEFAULT_DEADLINE_SECONDS);
+    Some(finding.with_fix(
+        vec![change],
+        Symptom::DeadlineExceeded,
+        Some("a broken rollout is reported only after ten minutes"),
+    ))
+}

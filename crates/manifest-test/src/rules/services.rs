@@ -1,0 +1,140 @@
+//! Services that do not reach the pods that they are meant for.
+
+use squall_api::core::v1::{ContainerPort, ServicePort};
+use squall_api::labels::Selector;
+
+use super::Case;
+use crate::change::{Change, escape};
+use crate::finding::{Finding, Symptom};
+use crate::model::{Service, Workload, is_operational_port, probe_port, probes};
+use crate::rule::Rule;
+
+/// The endings of names that only say the kind of an object.
+const KIND_SUFFIXES: [&str; 4] = ["-deploy", "-deployment", "-service", "-svc"];
+
+/// A Service selects no pod, although its name shows that it is meant for a workload that has no other Service.
+pub fn selector(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    // An app that may change objects may also label its own pods, as some databases do with their leader.
+    if !workload.services.is_empty() || workload.permissions.writes {
+        return None;
+    }
+    let service =
+        case.model.services.iter().find(|service| service.selects_nothing && is_meant_for(service, workload))?;
+    let labels = &workload.template.metadata.labels;
+    let document = service.object.document;
+    let (key, value) = service.spec.selector.iter().find(|(key, value)| labels.get(*key) != Some(value))?;
+    let message = format!("the Service selects no pod: the pods of {} lack the label {key}={value}", workload.title);
+    let finding = case
+        .finding_in(document, Rule::Selector, "/spec/selector", message, Vec::new())
+        .caused_by(&service.object.name);
+    let mut corrected = service.spec.selector.clone();
+    corrected.retain(|key, value| labels.get(key) == Some(value));
+    corrected.extend(workload.selector.match_labels.clone());
+    let mut others = case
+        .model
+        .workloads
+        .iter()
+        .filter(|other| other.title != workload.title && other.object.namespace == workload.object.namespace);
+    if corrected.is_empty()
+        || others.any(|other| Selector::from_map(&corrected).matches(&other.template.metadata.labels))
+    {
+        return Some(
+            finding.with_decision("Give the pods a label that no others have, and select them by it.", Vec::new()),
+        );
+    }
+    let pointer = |key: &str| format!("/spec/selector/{}", escape(key));
+    let changed = corrected.iter().filter(|(key, value)| service.spec.selector.get(*key) != Some(value));
+    let changed =
+        changed.map(|(key, value)| Change::Set { document, pointer: pointer(key), value: value.as_str().into() });
+    let removed = service.spec.selector.keys().filter(|key| !corrected.contains_key(*key));
+    let changes = changed.chain(removed.map(|key| Change::Remove { document, pointer: pointer(key) })).collect();
+    Some(finding.with_fix(changes, Symptom::Unreachable, None))
+}
+
+/// Whether a Service is named after a workload, or its selector is one typo away from the workload's labels.
+fn is_meant_for(service: &Service, workload: &Workload) -> bool {
+    let stem =
+        |name: &str| KIND_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name).to_owned();
+    let labels = &workload.template.metadata.labels;
+    let distance = |(key, value): (&String, &String)| {
+        // `web-1` and `web-2` are different apps.
+        let has_same_digits =
+            |label: &&String| label.chars().filter(char::is_ascii_digit).eq(value.chars().filter(char::is_ascii_digit));
+        labels.get(key).filter(has_same_digits).map(|label| strsim::damerau_levenshtein(label, value))
+    };
+    let has_typo = || {
+        let declares = |port: &ServicePort| {
+            workload.resolve_port(&port.target_port).is_some_and(|number| workload.owner_of_port(number).is_some())
+        };
+        service.spec.selector.iter().map(distance).sum::<Option<usize>>() == Some(1)
+            && service.spec.ports.iter().any(declares)
+    };
+    service.object.namespace == workload.object.namespace
+        && (stem(&service.object.name) == stem(&workload.object.name) || has_typo())
+}
+
+/// A Service points to a port that nothing in the pod mentions, while the pod declares another one that no Service uses.
+pub fn target_port(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let entry = workload.entry.as_ref()?;
+    let service = &case.model.services[entry.service].object;
+    let target = &entry.port.target_port;
+    let pointer = format!("/spec/ports/{}/targetPort", entry.port_index);
+    let unused = unused_port(case);
+    let finding = |message| {
+        case.finding_in(service.document, Rule::TargetPort, &pointer, message, Vec::new()).caused_by(&service.name)
+    };
+    let change = |port: &ContainerPort| {
+        let value = if port.name.is_empty() { port.container_port.into() } else { port.name.as_str().into() };
+        vec![Change::Set { document: service.document, pointer: pointer.clone(), value }]
+    };
+    let Some(number) = entry.container_port else {
+        let finding = finding(format!(
+            "the Service has no endpoints: no container of {} has a port named {target}",
+            workload.title
+        ));
+        return Some(match unused {
+            Some(port) => finding.with_fix(change(port), Symptom::Unreachable, None),
+            None => finding.with_decision("Give that name to the port on which the app serves its users.", Vec::new()),
+        });
+    };
+    // `ports` is only informational, so an undeclared port proves nothing by itself.
+    let is_mentioned = workload.owner_of_port(number).is_some()
+        || u16::try_from(number).is_ok_and(|port| workload.settings.ports.contains(&port));
+    let has_responded = case.is_real() && case.behavior.start_failure.is_none();
+    let port = unused.filter(|_| !is_mentioned && !has_responded)?;
+    let declared = port.container_port;
+    let message = format!(
+        "the Service points to port {number}, but the pods of {} declare only {declared} for users",
+        workload.title
+    );
+    let text = format!(
+        "If the app listens on {number}, declare that port. If it listens on {declared}, every request fails until you change the Service:"
+    );
+    let finding =
+        Finding { assumption: Some("the app listens only on the ports that it declares"), ..finding(message) };
+    Some(finding.advice_if(!serves_users(workload, port)).with_decision(text, change(port)))
+}
+
+/// Returns the only declared port that may be for users and that no Service points to.
+fn unused_port<'a>(case: &Case<'a>) -> Option<&'a ContainerPort> {
+    let workload = case.workload;
+    let service_ports = workload.services.iter().flat_map(|index| &case.model.services[*index].spec.ports);
+    let used: Vec<i32> = service_ports.filter_map(|port| workload.resolve_port(&port.target_port)).collect();
+    let declared = workload.running_containers().flat_map(|container| &container.ports);
+    let mut unused = declared.filter(|port| {
+        port.protocol == "TCP" && !is_operational_port(&port.name) && !used.contains(&port.container_port)
+    });
+    unused.next().filter(|_| unused.next().is_none())
+}
+
+/// Whether a port is evidently the one for users: by its name, or since its root page or the bare port is probed.
+fn serves_users(workload: &Workload, port: &ContainerPort) -> bool {
+    let is_probed = workload.running_containers().flat_map(probes).any(|probe| {
+        let is_this_port =
+            probe_port(probe).and_then(|probed| workload.resolve_port(&probed)) == Some(port.container_port);
+        is_this_port && probe.handler.http_get.as_ref().is_none_or(|http| http.path == "/")
+    });
+    ["http", "web"].contains(&port.name.as_str()) || (port.name.is_empty() && is_probed)
+}

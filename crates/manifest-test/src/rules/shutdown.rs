@@ -1,0 +1,103 @@
+//! What a pod does between its deletion and its exit.
+
+use std::time::Duration;
+
+use serde_json::json;
+use squall_referee::evidence::Breaker;
+
+use super::{Case, POD};
+use crate::check::Check;
+use crate::finding::{Finding, Symptom};
+use crate::model::{PreStop, Shutdown};
+use crate::rule::Rule;
+
+const EARLY_END: Symptom = Symptom::Lost(Breaker::EarlyEnd);
+/// The checks in which healthy pods are deleted.
+const CHECKS: [Check; 7] =
+    [Check::Rollout, Check::Drain, Check::Failover, Check::Scale, Check::Undo, Check::Errors, Check::NodeDies];
+/// How long a pod should keep serving after its deletion, so that every node has dropped its endpoint.
+const ENDPOINT_PROPAGATION_SECONDS: u8 = 5;
+/// A hook of this length is enough for the nodes of the test cluster, unless the machine is busy.
+const MARGINAL_HOOK: Duration = Duration::from_secs(2);
+/// Kubernetes' default grace period.
+const DEFAULT_GRACE_SECONDS: u64 = 30;
+/// The minor version of Kubernetes from which the `sleep` action is on by default.
+const SLEEP_ACTION_SINCE: u32 = 30;
+
+/// Pods that exit at once lose the requests that nodes still send them.
+pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
+    let workload = case.workload;
+    let stated = workload.facts.on_sigterm.or(workload.settings.delays_shutdown.then_some(Shutdown::Drain));
+    if !case.hands_over() || (!case.is_real() && stated.is_some_and(|shutdown| shutdown != Shutdown::Immediate)) {
+        return None;
+    }
+    let mut checks = case.showing(EARLY_END, &CHECKS)?;
+    // Nothing takes over from a singleton whose node goes.
+    checks.retain(|check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies));
+    let seconds = ENDPOINT_PROPAGATION_SECONDS;
+    let pointer = case.in_container("/lifecycle/preStop");
+    let hook = PreStop::of(workload.container());
+    let (current, change) = match &hook {
+        PreStop::None => (Duration::ZERO, case.set(&pointer, json!({"sleep": {"seconds": seconds}}))),
+        PreStop::Sleep { time, argument: None } => (*time, case.set(&format!("{pointer}/sleep/seconds"), seconds)),
+        PreStop::Sleep { time, argument: Some((index, number)) } => {
+            let pointer = format!("{pointer}/exec/command");
+            let mut command = case.written(&pointer)?.clone();
+            let (before, after) = command[index].as_str()?.rsplit_once(number.as_str())?;
+            command[index] = format!("{before}{seconds}{after}").into();
+            (*time, case.set(&pointer, command))
+        }
+        // A hook has one handler, so a sleep cannot be added without replacing it or relying on a shell.
+        PreStop::Opaque { .. } => return None,
+    };
+    if checks.is_empty() || current >= Duration::from_secs(seconds.into()) {
+        return None;
+    }
+    let assumption = (!case.is_real() && stated.is_none())
+        .then_some("the app stops accepting connections on SIGTERM; otherwise state `onSigterm: drain`");
+    let finding = case.finding(Rule::PreStop, &pointer, "pods exit while nodes still send them requests", checks);
+    let cause = if hook == PreStop::None { "no-hook" } else { "short-hook" };
+    let finding =
+        Finding { assumption, ..finding }.caused_by(cause).advice_if(current >= MARGINAL_HOOK && !case.is_real());
+    if workload.grace_seconds() == 0 {
+        let text = "With a grace period of 0, no hook runs. Either allow 10 s and add a preStop sleep of 5 s, or accept the loss.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    if hook == PreStop::None && !case.has_kubernetes(SLEEP_ACTION_SINCE) {
+        let text = "The `sleep` action needs Kubernetes 1.30. If the image has a `sleep` program, run `sleep 5` in a preStop hook.";
+        return Some(finding.with_decision(text, Vec::new()));
+    }
+    // The hook counts against the grace period. Where the user chose that period, the app keeps all of it.
+    let grace = format!("{POD}/terminationGracePeriodSeconds");
+    let added = i64::from(seconds).saturating_sub_unsigned(current.as_secs());
+    let longer = case.written(&grace).map(|_| case.set(&grace, workload.grace_seconds().saturating_add(added)));
+    let trade_off = match longer {
+        Some(_) => "each pod takes up to 5 s longer to stop",
+        None => "the hook uses 5 s of the default grace period of 30 s",
+    };
+    Some(finding.with_fix([change].into_iter().chain(longer).collect(), EARLY_END, Some(trade_off)))
+}
+
+/// A hook that outlasts the grace period is killed, and the app with it.
+pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
+    let (PreStop::Sleep { time, .. } | PreStop::Opaque { sleeps: time }) = PreStop::of(case.workload.container())
+    else {
+        return None;
+    };
+    let grace = case.workload.grace_seconds().unsigned_abs();
+    let needed = u64::from(ENDPOINT_PROPAGATION_SECONDS);
+    if !case.hands_over() || grace >= needed || time.as_secs() < needed {
+        return None;
+    }
+    let checks = case.showing(EARLY_END, &CHECKS)?;
+    let pointer = format!("{POD}/terminationGracePeriodSeconds");
+    let message =
+        format!("pods are killed after {grace} s, before their preStop hook of {} s has finished", time.as_secs());
+    let change =
+        case.set(&pointer, time.as_secs().saturating_add(DEFAULT_GRACE_SECONDS).min(i32::MAX.unsigned_abs().into()));
+    Some(case.finding(Rule::GracePeriod, &pointer, message, checks).with_fix(
+        vec![change],
+        EARLY_END,
+        Some("pods take longer to stop"),
+    ))
+}

@@ -1,0 +1,82 @@
+//! Notes on what no change to the manifests prevents, and on workloads that have no users.
+
+use squall_lab::scenario::Rolled;
+use squall_referee::evidence::Breaker;
+
+use super::Case;
+use crate::check::Check;
+use crate::finding::{Finding, Severity, Symptom};
+use crate::model::{Role, Singleton};
+use crate::rule::Rule;
+
+/// Returns the notes on a workload. Their messages do not name it, so that reports can group them.
+pub fn notes(case: &Case<'_>) -> Vec<Finding> {
+    if case.behavior.observations.is_empty() {
+        return Vec::new();
+    }
+    let shows = |symptom, check| case.showing(symptom, &[check]).is_some();
+    let is_replicated = matches!(case.workload.role, Role::Server | Role::ReplicatedStore);
+    let bad_version =
+        shows(Symptom::Lost(Breaker::BadAnswer), Check::Errors) || shows(Symptom::Lost(Breaker::Crash), Check::Crash);
+    let node_failure = case.showing(Symptom::Lost(Breaker::Fault), Check::ALL).is_some();
+    let notes = [
+        role(case),
+        (is_replicated && bad_version).then(|| {
+            (
+                Rule::BadVersion,
+                "a version that passes its probes and then fails reaches users; use a canary rollout".to_owned(),
+            )
+        }),
+        (is_replicated && node_failure).then(|| {
+            (
+                Rule::NodeFailure,
+                "a dead node's pods receive requests until it is marked as not ready; let the ingress retry".to_owned(),
+            )
+        }),
+        (case.workload.kind == Rolled::StatefulSet && shows(Symptom::Stall, Check::NeverReady)).then(|| {
+            (
+                Rule::StatefulSetUndo,
+                "a StatefulSet waits for a broken pod even after an undo; delete that pod".to_owned(),
+            )
+        }),
+        shows(Symptom::Stall, Check::Quota).then(|| {
+            (Rule::Quota, "a rollout stalls while the quota is full; leave room for its surge pods".to_owned())
+        }),
+    ];
+    let note = |(rule, message): (Rule, String)| Finding {
+        severity: Severity::Note,
+        ..case.finding(rule, "", message, Vec::new())
+    };
+    notes.into_iter().flatten().map(note).collect()
+}
+
+fn role(case: &Case<'_>) -> Option<(Rule, String)> {
+    let workload = case.workload;
+    let no_users = |advice: &str| Some((Rule::NoUsers, format!("no user traffic; {advice}")));
+    match workload.role {
+        Role::Server | Role::ReplicatedStore => None,
+        Role::Singleton(reason) => {
+            let why = match reason {
+                Singleton::Stated => "is stated to be a singleton",
+                Singleton::DataStore => "holds data",
+                Singleton::Disk => "has a persistent volume",
+                Singleton::LocalState => "seems to keep state inside its pod",
+                Singleton::NoOverlap => "has a strategy that never runs two pods",
+                Singleton::Unelected => "writes to the Kubernetes API without leader election",
+            };
+            let effect = if workload.entry.is_some() { "users see an outage" } else { "its work pauses" };
+            Some((Rule::Singleton, format!("it {why}, so no second pod is proposed; {effect} whenever its pod moves")))
+        }
+        Role::Controller { elects_leader: true } if workload.replicas == 1 => {
+            no_users("it elects a leader, so a standby pod is safe, and would take over sooner after a node failure")
+        }
+        Role::Controller { .. } => no_users("as a controller, it catches up on its work after a restart"),
+        Role::Worker if workload.kind == Rolled::DaemonSet => {
+            no_users("each node is without it while its pod is replaced")
+        }
+        Role::Worker => no_users(&format!(
+            "if it works on jobs, it must finish or return each within its grace period of {} s",
+            workload.grace_seconds()
+        )),
+    }
+}

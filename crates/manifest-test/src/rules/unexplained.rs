@@ -1,0 +1,71 @@
+//! Failures for which no rule knows a change. They are reported with what was seen.
+
+use squall_referee::evidence::{Blocker, Breaker, Obstacle};
+
+use super::Case;
+use crate::check::Check;
+use crate::finding::Finding;
+use crate::observation::{StartFailure, describe_breaker};
+use crate::rule::Rule;
+
+/// The number of lines of a diagnosis.
+const MAX_DIAGNOSIS: usize = 3;
+
+/// The pods of a workload never become ready, or its real program never responds.
+pub fn never_works(case: &Case<'_>) -> Option<Finding> {
+    let failure = case.behavior.start_failure.as_ref().filter(|failure| !failure.is_lab_limit(case.workload))?;
+    Some(match failure {
+        StartFailure::NotReady(obstacle) => {
+            with_diagnosis(case.finding(Rule::NeverWorks, "", "its pods never become ready", Vec::new()), obstacle)
+        }
+        StartFailure::NoResponse(error) => {
+            let finding =
+                case.finding(Rule::NeverWorks, "", "its pods are ready, but its Service never responds", Vec::new());
+            Finding { details: vec![error.clone()], ..finding }.caused_by("no-response")
+        }
+    })
+}
+
+/// An ordinary rollout does not finish.
+pub fn stuck(case: &Case<'_>) -> Option<Finding> {
+    let stall = case.behavior.observations.get(&Check::Rollout)?.stall.as_ref();
+    // A simulated rollout that merely times out is the lab's problem, and becomes a warning.
+    let obstacle = stall.filter(|obstacle| obstacle.blocker.is_some() || case.is_real())?;
+    let is_for_lack_of_nodes = obstacle.blocker == Some(Blocker::Unschedulable);
+    let finding = case.finding(
+        Rule::Stuck,
+        "/spec/strategy",
+        format!("the rollout is stuck: {}", obstacle.state),
+        vec![Check::Rollout],
+    );
+    let assumption = is_for_lack_of_nodes.then_some("the cluster has four nodes in three zones");
+    Some(with_diagnosis(Finding { assumption, ..finding }, obstacle).advice_if(is_for_lack_of_nodes))
+}
+
+fn with_diagnosis(finding: Finding, obstacle: &Obstacle) -> Finding {
+    // The workload comes first, and then its pods, which mostly have the same problem.
+    let lines = obstacle.diagnosis.iter().take(2).flat_map(|text| text.lines());
+    let cause = match obstacle.blocker {
+        Some(Blocker::PodsRejected) => "pods-rejected",
+        Some(Blocker::Unschedulable) => "unschedulable",
+        Some(Blocker::ContainerFails) => "container-fails",
+        None => "not-ready",
+    };
+    Finding { details: lines.take(MAX_DIAGNOSIS).map(str::to_owned).collect(), ..finding }.caused_by(cause)
+}
+
+/// Requests fail in a routine check, and none of the workload's `findings` is about that check.
+pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
+    let is_explained = |check: &Check| findings.iter().any(|finding| finding.checks.contains(check));
+    let observations = case.behavior.observations.iter();
+    let open = observations.filter(|(check, _)| case.is_server() && check.is_routine() && !is_explained(check));
+    let found = open.filter_map(|(check, observation)| {
+        // A simulated app with the right hooks and probes loses single requests only when this machine is late.
+        let counts = |breaker| breaker == Breaker::Gap || (case.is_real() && breaker != Breaker::Fault);
+        let cause = observation.causes.iter().find(|cause| counts(cause.breaker))?;
+        let message = format!("{} requests fail in the check {check}: {}", cause.lost, describe_breaker(cause.breaker));
+        let finding = case.finding(Rule::LostRequests, "", message, vec![*check]);
+        Some(finding.caused_by(format!("{check}/{:?}", cause.breaker).to_lowercase()))
+    });
+    found.collect()
+}

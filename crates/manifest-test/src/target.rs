@@ -1,0 +1,132 @@
+//! What is tested together: the documents of one chart, one kustomize overlay or one group of plain manifests.
+
+use std::fmt::{self, Display};
+
+use serde_json::Value;
+use squall_api::manifest;
+use squall_api::place::Place;
+
+/// The namespace of objects that name none, unless the user chooses another one.
+pub const DEFAULT_NAMESPACE: &str = "default";
+
+/// Documents that are deployed together, and tested separately from all others.
+#[derive(Debug, Clone, Default)]
+pub struct Target {
+    /// The path by which the user knows the target, such as `charts/web`.
+    pub name: String,
+    /// How the documents were produced.
+    pub kind: TargetKind,
+    /// The namespace of the objects that name none.
+    pub namespace: String,
+    /// The objects, in the order in which they would be applied.
+    pub documents: Vec<Document>,
+    /// What could not be read. Each error fails the test, and the other documents are still tested.
+    pub errors: Vec<ReadError>,
+    /// What was assumed in order to read the documents, such as the value of a placeholder.
+    pub assumptions: Vec<String>,
+}
+
+/// How the documents of a [`Target`] were produced.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum TargetKind {
+    /// They were read from files or standard input.
+    #[default]
+    Manifests,
+    /// kustomize built them.
+    Kustomization,
+    /// Helm rendered them.
+    Chart {
+        /// The release name that Helm was given.
+        release: String,
+    },
+}
+
+/// One object of the manifests.
+#[derive(Debug, Clone, Default)]
+pub struct Document {
+    /// The object as it would be sent to a cluster.
+    pub json: Value,
+    /// The file that the user edits to change the object.
+    pub file: String,
+    /// The position of the object in that file.
+    pub place: Place,
+}
+
+impl Document {
+    /// Returns the string at a JSON pointer; empty if there is none.
+    #[must_use]
+    pub fn text(&self, pointer: &str) -> &str {
+        self.json.pointer(pointer).and_then(Value::as_str).unwrap_or_default()
+    }
+
+    /// Returns the object's `kind`.
+    #[must_use]
+    pub fn kind(&self) -> &str {
+        self.text("/kind")
+    }
+
+    /// Returns the API group of the object; empty for the core group.
+    #[must_use]
+    pub fn group(&self) -> &str {
+        self.text("/apiVersion").split_once('/').map_or("", |(group, _)| group)
+    }
+
+    /// Returns the object's name.
+    #[must_use]
+    pub fn name(&self) -> &str {
+        manifest::meta(&self.json, "name")
+    }
+
+    /// Returns the object's namespace, or `default` if it names none.
+    #[must_use]
+    pub fn namespace_or<'a>(&'a self, default: &'a str) -> &'a str {
+        Some(manifest::meta(&self.json, "namespace")).filter(|name| !name.is_empty()).unwrap_or(default)
+    }
+
+    /// Returns the kind and the name: `Deployment web`.
+    #[must_use]
+    pub fn title(&self) -> String {
+        format!("{} {}", self.kind(), self.name()).trim().to_owned()
+    }
+
+    /// Returns the location of a field by its JSON pointer, or that of the closest parent that exists.
+    #[must_use]
+    pub fn location(&self, pointer: &str) -> Location {
+        Location { file: self.file.clone(), line: self.place.line(pointer).max(1) }
+    }
+}
+
+/// A line of a file.
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Location {
+    /// The path, relative to the working directory unless the user gave an absolute one.
+    pub file: String,
+    /// The line, from 1 on.
+    pub line: u64,
+}
+
+impl Display for Location {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file, self.line)
+    }
+}
+
+/// A file that cannot be parsed, or a chart or overlay that cannot be rendered.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ReadError {
+    /// Where the error is.
+    pub location: Location,
+    /// What is wrong. The output of Helm or kustomize is complete, so it may have several lines.
+    pub message: String,
+}
+
+/// Something that may contain workloads and was not tested, through no fault of the manifests.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Skipped {
+    /// What was skipped: `Rollout shop`, `chart charts/web`.
+    pub what: String,
+    /// Where it is defined.
+    pub location: Location,
+    /// Why it was skipped, and what the user can do about it.
+    pub reason: String,
+}

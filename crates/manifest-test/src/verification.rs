@@ -1,0 +1,98 @@
+//! Decides what to repeat with the fixes applied, and whether each fix worked.
+
+use std::collections::BTreeSet;
+
+use squall_referee::evidence::Breaker;
+
+use crate::check::Check;
+use crate::finding::{Comparison, Finding, Fix, Symptom, Verification};
+use crate::model::{Model, Workload};
+use crate::observation::{Behavior, Observation};
+use crate::target::Target;
+
+/// The number of checks that are repeated for one fix.
+const CHECKS_PER_FIX: usize = 2;
+/// By how many requests two runs of the same check may differ by chance, in addition to a half of the first run's losses.
+const LOSS_TOLERANCE: usize = 5;
+
+/// Returns a target with some fixes applied.
+pub fn apply<'a>(target: &Target, fixes: impl IntoIterator<Item = &'a Fix>) -> Target {
+    let mut target = target.clone();
+    fixes.into_iter().flat_map(|fix| &fix.changes).for_each(|change| change.apply(&mut target.documents));
+    target
+}
+
+/// Returns the checks in which the symptom of a finding must be gone. `workload` is from the fixed model.
+pub fn deciding_checks(finding: &Finding, fixed: &Model, workload: &Workload, selected: &[Check]) -> Vec<Check> {
+    if finding.checks.is_empty() {
+        return selected.iter().copied().find(|check| check.applies(fixed, workload)).into_iter().collect();
+    }
+    // Where a node dies, chance decides which pods are hit.
+    let is_repeatable = |check: &Check| !matches!(check, Check::NodeDies | Check::Zone);
+    let repeatable: Vec<Check> = finding.checks.iter().copied().filter(is_repeatable).collect();
+    let checks = if repeatable.is_empty() { &finding.checks } else { &repeatable };
+    checks.iter().copied().take(CHECKS_PER_FIX).collect()
+}
+
+/// Returns the checks that any fix may make worse, as far as the user has selected them.
+pub fn guard_checks(selected: &[Check]) -> BTreeSet<Check> {
+    selected.iter().copied().filter(|check| matches!(check, Check::Rollout | Check::Drain)).collect()
+}
+
+/// Compares the behavior of a workload before and after the fixes.
+pub fn compare(symptom: Symptom, checks: &[Check], before: &Behavior, after: &Behavior) -> Verification {
+    let comparison = |check: &Check| Comparison {
+        check: *check,
+        before: before.observations.get(check).map_or(1, |observation| symptom.measure(observation)),
+        after: after.observations.get(check).map(|observation| symptom.measure(observation)),
+    };
+    let pairs = after.observations.iter().filter(|(check, _)| check.is_routine());
+    let regressions = pairs
+        .filter_map(|(check, new)| Some(format!("{check}: {}", regression(before.observations.get(check)?, new)?)));
+    let broken = after.start_failure.iter().map(|_| "the pods do not start".to_owned());
+    Verification {
+        comparisons: checks.iter().map(comparison).collect(),
+        regressions: broken.chain(regressions).collect(),
+    }
+}
+
+fn regression(old: &Observation, new: &Observation) -> Option<String> {
+    // Losses are comparable only if requests were sent and pods were replaced both times.
+    let is_comparable = old.requests > 0 && !old.eviction_refused;
+    let has_new_outage = new.lost_to(Breaker::Gap) > 0 && old.lost_to(Breaker::Gap) == 0 && old.requests > 0;
+    if new.stall.is_some() && old.stall.is_none() {
+        Some("the rollout is stuck".to_owned())
+    } else if new.eviction_refused && !old.eviction_refused {
+        Some("the drain is blocked".to_owned())
+    } else if new.deadline_exceeded && !old.deadline_exceeded {
+        Some("the rollout exceeds its deadline".to_owned())
+    } else if has_new_outage || (is_comparable && new.lost() > old.lost() + old.lost() / 2 + LOSS_TOLERANCE) {
+        Some(format!("{} requests fail instead of {}", new.lost(), old.lost()))
+    } else {
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::observation::fixtures::{behavior, losing};
+
+    #[test]
+    fn a_fix_is_verified_only_if_its_symptom_is_gone_and_nothing_is_worse() {
+        let early = |lost| losing(Breaker::EarlyEnd, lost);
+        let blocked = Observation { eviction_refused: true, ..early(0) };
+        let before = behavior([(Check::Rollout, early(22)), (Check::Drain, early(4))]);
+        for (after, expected) in [
+            (behavior([(Check::Rollout, early(0)), (Check::Drain, early(0))]), true),
+            (behavior([(Check::Rollout, early(19))]), false),
+            (behavior([(Check::Drain, early(0))]), false),
+            (behavior([(Check::Rollout, early(0)), (Check::Drain, blocked)]), false),
+            (behavior([(Check::Rollout, early(0)), (Check::Drain, early(40))]), false),
+            (behavior([(Check::Rollout, losing(Breaker::Gap, 3))]), false),
+        ] {
+            let verification = compare(Symptom::Lost(Breaker::EarlyEnd), &[Check::Rollout], &before, &after);
+            assert_eq!(verification.is_verified(), expected, "{verification:?}");
+        }
+    }
+}

@@ -1,0 +1,86 @@
+//! The modes of `squall test` that start no cluster: `--explain`, `--export` and `--init`.
+
+use std::fs::File;
+use std::io::Write;
+use std::path::Path;
+
+use squall_cluster::own_name;
+use squall_manifest_test::model::Model;
+use squall_manifest_test::plan::{self, Batch, Plan, Variant};
+use squall_manifest_test::project::{self, FILE_NAME};
+use squall_manifest_test::report::visible;
+use squall_manifest_test::sources::{Request, discover};
+use squall_manifest_test::target::Skipped;
+use squall_manifest_test::{ASSUMPTIONS, Check};
+
+use super::misuse;
+use crate::failure::Failure;
+use crate::output::{line, line_error, text};
+
+/// The topic that lists what is assumed.
+const ASSUMPTIONS_TOPIC: &str = "assumptions";
+
+/// Explains a check and prints its scenarios, lists the assumptions, or lists the checks.
+pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
+    if topic.is_empty() {
+        checks.iter().for_each(|check| line(&format!("{check:<12} {}", check.description())));
+    } else if topic == ASSUMPTIONS_TOPIC {
+        models.iter().flat_map(plan::assumptions).for_each(|assumption| line(&visible(&assumption)));
+        ASSUMPTIONS.into_iter().for_each(line);
+    } else {
+        let check = topic.parse::<Check>().map_err(misuse)?;
+        line(check.description());
+        for (index, (model, batch)) in batches(models).iter().enumerate() {
+            let scenario = Plan::new(model, batch, &[check], Variant::Usual).scenario;
+            text(&format!("{}\n{}", if index == 0 { "" } else { "---" }, scenario.to_yaml()));
+        }
+    }
+    Ok(())
+}
+
+/// Writes a scenario for each check, as a start for the user's own. Several clusters get a subdirectory each.
+pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
+    let batches = batches(models);
+    for (index, (model, batch)) in batches.iter().enumerate() {
+        let directory =
+            if batches.len() == 1 { directory.to_owned() } else { directory.join(format!("cluster-{}", index + 1)) };
+        for check in batch.applicable(model, checks) {
+            let mut plan = Plan::new(model, batch, &[check], Variant::Usual);
+            let name = format!("{check}.yaml");
+            plan.files.insert(name.clone(), plan.scenario.to_yaml());
+            plan.write_files(&directory)?;
+            line(&format!("{} chaos run {}", own_name(), directory.join(name).display()));
+        }
+    }
+    Ok(())
+}
+
+fn batches(models: &[Model]) -> Vec<(&Model, Batch)> {
+    models.iter().flat_map(|model| plan::batches(model).into_iter().map(move |batch| (model, batch))).collect()
+}
+
+/// Names what the scenarios do not contain.
+pub fn report_left_out(models: &[Model], skipped: &[Skipped]) {
+    for problem in models.iter().flat_map(|model| &model.problems) {
+        let text = format!("left out: {}: {} {}", problem.location, problem.object, problem.message);
+        text.lines().for_each(|line| line_error(&visible(line)));
+    }
+    for skipped in models.iter().flat_map(|model| &model.skipped).chain(skipped) {
+        line_error(&visible(&format!("left out: {}: {}: {}", skipped.location, skipped.what, skipped.reason)));
+    }
+}
+
+/// Writes a project file for what a request finds.
+pub async fn init(mut request: Request) -> Result<(), Failure> {
+    if request.paths.is_empty() {
+        request.paths.push(".".into());
+    }
+    let found = discover(&request).await.map_err(|error| misuse(format!("{error:#}")))?;
+    let mut file = File::create_new(FILE_NAME).map_err(|error| misuse(format!("creating {FILE_NAME}: {error}")))?;
+    let template = project::template(&request, &found.targets);
+    file.write_all(template.as_bytes()).map_err(|error| Failure::error(format!("writing {FILE_NAME}: {error}")))?;
+    found.targets.iter().for_each(|target| line(&visible(&format!("found {}", target.name))));
+    report_left_out(&[], &found.skipped);
+    line(&format!("wrote {FILE_NAME}; now run \"{} test\"", own_name()));
+    Ok(())
+}

@@ -1,0 +1,117 @@
+//! The files that a test writes. Each path is checked before the test, so that no result is lost to a typo.
+
+use std::fs::{self, File, OpenOptions};
+use std::io::{self, ErrorKind};
+use std::path::Path;
+
+use squall_manifest_test::report::{self, Report};
+use squall_manifest_test::{Baseline, Outcome, Repository};
+
+use super::{INCONCLUSIVE, misuse};
+use crate::cli::{TestArgs, TestOutput};
+use crate::failure::Failure;
+use crate::output::{line_error, text};
+
+/// The start of every file that `--fixed` has written, in this release or an earlier one.
+const FIXED_MARK: &str = "# Written by \"squall test";
+
+/// Where the result of a test goes.
+pub struct Outputs<'a> {
+    pub args: &'a TestArgs,
+    /// The baseline, if its file exists.
+    baseline: Option<Baseline>,
+}
+
+impl<'a> Outputs<'a> {
+    /// Checks that every file can be written, and reads the baseline.
+    pub fn prepare(args: &'a TestArgs) -> Result<Self, Failure> {
+        let existing = args.baseline.as_ref().filter(|path| path.exists());
+        let new_baseline = args.baseline.iter().filter(|_| existing.is_none());
+        for path in [&args.report, &args.junit, &args.sarif, &args.markdown, &args.fixed]
+            .into_iter()
+            .flatten()
+            .chain(new_baseline)
+        {
+            check_writable(path).map_err(|error| misuse(format!("cannot write {}: {error}", path.display())))?;
+        }
+        if let Some(path) = args.fixed.as_ref().filter(|path| path.is_file())
+            && !fs::read(path).is_ok_and(|old| old.is_empty() || old.starts_with(FIXED_MARK.as_bytes()))
+        {
+            return Err(misuse(format!(
+                "--fixed would replace {}, which it has not written; name a new file",
+                path.display()
+            )));
+        }
+        let baseline = existing.map(|path| {
+            let text = squall_client::files::text(path).map_err(|error| error.to_string());
+            text.and_then(|text| Baseline::parse(&text))
+                .map_err(|error| misuse(format!("reading {}: {error}", path.display())))
+        });
+        Ok(Self { args, baseline: baseline.transpose()? })
+    }
+
+    /// Marks the known findings. A baseline that does not exist yet is written, unless the lab has failed.
+    pub fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
+        match (&self.baseline, &self.args.baseline) {
+            (Some(baseline), _) => baseline.apply(outcome, repository),
+            (None, Some(path)) if outcome.warnings.is_empty() => {
+                let baseline = Baseline::of(outcome, repository);
+                write(path, &baseline.to_text())?;
+                line_error(&format!("wrote {} findings to {}", baseline.count(), path.display()));
+                baseline.apply(outcome, repository);
+            }
+            (None, Some(path)) => {
+                line_error(&format!("{} is not written, because the test is incomplete", path.display()));
+            }
+            (None, None) => {}
+        }
+        Ok(())
+    }
+
+    /// Writes every file, and then the report on standard output. One file that fails does not keep the others back.
+    pub fn write(&self, report: &Report, outcome: &Outcome, repository: &Repository) -> Result<(), Failure> {
+        let args = self.args;
+        let render = |format| match format {
+            TestOutput::Json => json(report),
+            TestOutput::Markdown => Ok(report::markdown(report)),
+            TestOutput::Junit => Ok(report::junit(report)),
+            TestOutput::Sarif => json(&report::sarif(report, repository)),
+        };
+        let fixed =
+            || format!("{FIXED_MARK} --fixed\", which replaces this file.\n{}", report::fixed_manifests(outcome));
+        let files = [
+            args.report.as_ref().map(|path| (path, Ok(report::html(report, &outcome.timelines)))),
+            args.junit.as_ref().map(|path| (path, render(TestOutput::Junit))),
+            args.sarif.as_ref().map(|path| (path, render(TestOutput::Sarif))),
+            args.markdown.as_ref().map(|path| (path, render(TestOutput::Markdown))),
+            args.fixed.as_ref().map(|path| (path, Ok(fixed()))),
+        ];
+        let results = files
+            .into_iter()
+            .flatten()
+            .map(|(path, contents)| write(path, &contents?).map(|()| line_error(&format!("wrote {}", path.display()))));
+        let failures: Vec<Failure> = results.filter_map(Result::err).collect();
+        text(&args.output.map_or_else(|| Ok(report::text(report)), render)?);
+        Failure::all(failures).map_err(|failure| failure.with_code(INCONCLUSIVE))
+    }
+}
+
+/// Checks that a file can be written, without changing or leaving anything.
+fn check_writable(path: &Path) -> io::Result<()> {
+    match fs::metadata(path) {
+        Ok(metadata) if metadata.is_file() || metadata.is_dir() => OpenOptions::new().append(true).open(path).map(drop),
+        // Opening a pipe would wait for its reader, and closing it would end that reader.
+        Ok(_) => Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound && path.is_symlink() => Ok(()),
+        Err(_) => File::create_new(path).and_then(|_| fs::remove_file(path)),
+    }
+}
+
+fn write(path: &Path, contents: &str) -> Result<(), Failure> {
+    fs::write(path, contents)
+        .map_err(|error| Failure::error(format!("writing {}: {error}", path.display())).with_code(INCONCLUSIVE))
+}
+
+fn json(value: &impl serde::Serialize) -> Result<String, Failure> {
+    serde_json::to_string_pretty(value).map(|text| text + "\n").map_err(Failure::error)
+}
