@@ -15,6 +15,8 @@ mod change;
 mod check;
 mod engine;
 mod finding;
+#[cfg(test)]
+mod fixtures;
 pub mod model;
 mod observation;
 pub mod plan;

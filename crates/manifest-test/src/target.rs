@@ -86,7 +86,8 @@ impl Document {
     /// Returns the kind and the name: `Deployment web`.
     #[must_use]
     pub fn title(&self) -> String {
-        format!("{} {}", self.kind(), self.name()).trim().to_owned()
+        let name = Some(self.name()).filter(|name| !name.is_empty()).unwrap_or(self.text("/metadata/generateName"));
+        format!("{} {name}", self.kind()).trim().to_owned()
     }
 
     /// Returns the location of a field by its JSON pointer, or that of the closest parent that exists.

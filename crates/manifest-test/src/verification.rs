@@ -57,16 +57,19 @@ pub fn compare(symptom: Symptom, checks: &[Check], before: &Behavior, after: &Be
 }
 
 fn regression(old: &Observation, new: &Observation) -> Option<String> {
+    // The length of an outage depends on how often a pod happens to be moved, so only a new outage counts.
+    let has_new_outage = old.requests > 0 && old.lost_to(Breaker::Gap) == 0 && new.lost_to(Breaker::Gap) > 0;
+    let other_losses = |observation: &Observation| observation.lost() - observation.lost_to(Breaker::Gap);
     // Losses are comparable only if requests were sent and pods were replaced both times.
     let is_comparable = old.requests > 0 && !old.eviction_refused;
-    let has_new_outage = new.lost_to(Breaker::Gap) > 0 && old.lost_to(Breaker::Gap) == 0 && old.requests > 0;
+    let loses_more = is_comparable && other_losses(new) > old.lost() + old.lost() / 2 + LOSS_TOLERANCE;
     if new.stall.is_some() && old.stall.is_none() {
         Some("the rollout is stuck".to_owned())
     } else if new.eviction_refused && !old.eviction_refused {
         Some("the drain is blocked".to_owned())
     } else if new.deadline_exceeded && !old.deadline_exceeded {
         Some("the rollout exceeds its deadline".to_owned())
-    } else if has_new_outage || (is_comparable && new.lost() > old.lost() + old.lost() / 2 + LOSS_TOLERANCE) {
+    } else if has_new_outage || loses_more {
         Some(format!("{} requests fail instead of {}", new.lost(), old.lost()))
     } else {
         None

@@ -83,7 +83,7 @@ async fn the_chapters_point_takes_one_command() {
         assert!(!html.contains(outside), "the report needs {outside}");
     }
     let xml = std::fs::read_to_string(folder.path().join("out.xml")).unwrap();
-    assert!(xml.contains("tests=\"1\" failures=\"0\" errors=\"0\""), "{xml}");
+    assert!(xml.contains("tests=\"1\"") && xml.contains("failures=\"0\"") && xml.contains("errors=\"0\""), "{xml}");
     seen_in_a_browser(&ctl, folder.path()).await;
 }
 

@@ -3,6 +3,7 @@
 mod chaos;
 mod manifests;
 mod planted;
+mod repositories;
 mod scenarios;
 mod stories;
 

@@ -1,4 +1,4 @@
-//! Tests manifests as a user does, who has mistakes in them.
+//! `squall test` on manifests with mistakes, and on manifests that work.
 
 use serde_json::Value;
 use squall_api::manifest;
@@ -40,7 +40,7 @@ spec:
     metadata: {labels: {app: api}}
     spec:
       containers:
-      - {name: api, image: 'shop/api:1', ports: [{containerPort: 9000}], readinessProbe: {tcpSocket: {port: 9000}}}
+      - {name: api, image: 'shop/api:1', ports: [{name: http, containerPort: 9000}], readinessProbe: {tcpSocket: {port: 9000}}}
 ---
 apiVersion: v1
 kind: Service
@@ -49,7 +49,7 @@ spec:
   selector: {app: api}
   ports:
   - port: 80
-    targetPort: 9001
+    targetPort: htp
 ---
 apiVersion: v1
 kind: ConfigMap
@@ -66,13 +66,13 @@ async fn a_service_that_selects_no_pod_fails_though_no_request_is_lost() {
     let text = format!("{}---\n{service}\n---\n{foreign}", SHOP.split("---").next().unwrap());
     std::fs::write(folder.path().join("web.yaml"), text).unwrap();
     let output = Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
-    assert!(output.code == 1 && output.stdout.contains("selector: {app: web}"), "{output:?}");
+    assert!(output.code == 1 && output.stdout.contains("selector:\n        app: web\n"), "{output:?}");
     let untested: Vec<&str> = output.stdout.lines().filter(|line| line.starts_with("NOT TESTED")).collect();
     assert_eq!(untested, ["NOT TESTED  Service mail (web.yaml:22: it selects no pod of these files)"]);
 }
 
 #[tokio::test]
-async fn mistakes_in_manifests_are_found_by_what_users_see_and_mended_with_proof() {
+async fn mistakes_in_manifests_are_found_and_their_fixes_verified_with_the_flags_and_keys_of_earlier_releases() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("shop.yaml"), SHOP).unwrap();
@@ -94,8 +94,8 @@ async fn mistakes_in_manifests_are_found_by_what_users_see_and_mended_with_proof
         )
     });
     let expected = [
-        ("strategy", "shop.yaml", 7, "strategy: {type: RollingUpdate}", true),
-        ("target-port", "shop.yaml", 43, "targetPort: 9000", true),
+        ("strategy", "shop.yaml", 8, "type: RollingUpdate", true),
+        ("target-port", "shop.yaml", 43, "targetPort: http", true),
     ];
     assert_eq!(found.collect::<Vec<_>>(), expected, "{told:#}");
     assert_eq!(told["refused"][0][0], "shop.yaml:48", "{told:#}");
@@ -106,10 +106,10 @@ async fn mistakes_in_manifests_are_found_by_what_users_see_and_mended_with_proof
         serde_json::from_str(&std::fs::read_to_string(folder.path().join("out.sarif")).unwrap()).unwrap();
     let lines = sarif["runs"][0]["results"].as_array().unwrap().iter();
     let lines = lines.map(|result| result["locations"][0]["physicalLocation"]["region"]["startLine"].as_u64().unwrap());
-    assert!(lines.take(3).eq([7, 43, 48]), "{sarif:#}");
-    assert!(std::fs::read_to_string(folder.path().join("out.html")).unwrap().contains("shop.yaml:7"));
+    assert!(lines.take(3).eq([48, 8, 43]), "{sarif:#}");
+    assert!(std::fs::read_to_string(folder.path().join("out.html")).unwrap().contains("shop.yaml:8"));
     let mended = std::fs::read_to_string(folder.path().join("out.yaml")).unwrap();
-    let by_hand = SHOP.replace("Recreate", "RollingUpdate").replace("9001", "9000");
+    let by_hand = SHOP.replace("Recreate", "RollingUpdate").replace("htp", "http");
     assert_eq!(manifest::documents(&mended), manifest::documents(&by_hand));
 }
 
@@ -119,7 +119,7 @@ async fn a_file_that_cannot_be_read_fails_the_test_of_the_others() {
     std::fs::write(folder.path().join("good.yaml"), "{apiVersion: v1, kind: ConfigMap, metadata: {name: a}}").unwrap();
     std::fs::write(folder.path().join("torn.yaml"), "kind: Service\nmetadata: {name: web\n").unwrap();
     let output = Ctl::in_folder(folder.path()).unwrap().run("test good.yaml torn.yaml").await.unwrap();
-    assert!(output.code == 1 && output.stdout.contains("REFUSED  torn.yaml: "), "{output:?}");
+    assert!(output.code == 1 && output.stdout.contains("ERROR  torn.yaml:2: invalid YAML"), "{output:?}");
 }
 
 #[tokio::test]
@@ -149,4 +149,85 @@ async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
     );
     let page = std::fs::read_to_string(folder.path().join("out.html")).unwrap();
     assert!(page.contains("» a user sees: ") && page.contains("s  listening"));
+}
+
+/// A workload that follows all advice, with a `@` for more fields of its pod and one for more fields of its container.
+const WORKING: &str = "
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: NAME, namespace: kube-system}
+spec:
+  replicas: 2
+  selector: {matchLabels: {app: NAME}}
+  template:
+    metadata: {labels: {app: NAME}}
+    spec:
+      @
+      containers:
+      - {name: app, lifecycle: {preStop: {sleep: {seconds: 20}}}, readinessProbe: {tcpSocket: {port: 10254}, periodSeconds: 1}, @}
+---
+{apiVersion: v1, kind: Service, metadata: {name: NAME, namespace: kube-system},
+ spec: {type: LoadBalancer, selector: {app: NAME}, ports: [{port: 80, targetPort: 3000}]}}
+---
+{apiVersion: policy/v1, kind: PodDisruptionBudget, metadata: {name: NAME, namespace: kube-system},
+ spec: {maxUnavailable: 1, selector: {matchLabels: {app: NAME}}}}
+---
+";
+
+/// Returns a workload for each name, fields of the pod and fields of the container.
+fn workloads(cases: &[[&str; 3]]) -> String {
+    let workload = |[name, pod, container]: &[&str; 3]| {
+        WORKING.replace("NAME", name).replacen('@', pod, 1).replacen('@', container, 1)
+    };
+    cases.iter().map(workload).collect()
+}
+
+#[tokio::test]
+async fn working_software_is_not_called_broken() {
+    let _alone = ALONE.lock().await;
+    let folder = tempfile::tempdir().unwrap();
+    let text = workloads(&[
+        [
+            "cluster",
+            "nodeSelector: {kubernetes.io/arch: arm64}",
+            "image: nginx, resources: {limits: {nvidia.com/gpu: 1}}",
+        ],
+        [
+            "copied",
+            "initContainers: [{name: copy, image: busybox, command: [cp, /bin/a, /shared/a]}]",
+            "image: '${IMAGE}', command: [/shared/a]",
+        ],
+        [
+            "gated",
+            "readinessGates: [{conditionType: example.com/lb}]",
+            "image: a, livenessProbe: {exec: {command: [cat, /tmp/ok]}}",
+        ],
+        ["shared", "volumes: [{name: a, persistentVolumeClaim: {claimName: efs}}]", "image: alpine, args: [./serve]"],
+    ]);
+    std::fs::write(folder.path().join("k8s.yaml"), text).unwrap();
+    let output = Ctl::in_folder(folder.path()).unwrap().run("test k8s.yaml --only rollout,drain").await.unwrap();
+    assert!(output.code == 0 && output.stdout.contains("4 workloads tested in 8 checks"), "{output:?}");
+}
+
+#[tokio::test]
+async fn a_workload_that_cannot_start_is_diagnosed_and_the_others_are_tested() {
+    let _alone = ALONE.lock().await;
+    let folder = tempfile::tempdir().unwrap();
+    let text = workloads(&[
+        ["exits", "", "image: busybox, command: [sh, -c, 'exit 3']"],
+        ["huge", "", "image: a, resources: {requests: {cpu: 500}}"],
+        ["keyless", "", "image: a, env: [{name: A, valueFrom: {configMapKeyRef: {name: settings, key: colour}}}]"],
+        ["works", "", "image: a"],
+    ]);
+    let settings =
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings, namespace: kube-system}, data: {color: red}}";
+    std::fs::write(folder.path().join("k8s.yaml"), text + settings).unwrap();
+    let output = Ctl::in_folder(folder.path()).unwrap().run("test k8s.yaml --only rollout -o json").await.unwrap();
+    let report: Value = serde_json::from_str(&output.stdout).unwrap();
+    let findings = report["findings"].as_array().unwrap();
+    assert_eq!((output.code, findings.len()), (1, 3), "{report:#}");
+    for (finding, word) in findings.iter().zip(["code 3", "Insufficient cpu", "colour"]) {
+        assert!(finding["rule"] == "never-works" && finding["details"].to_string().contains(word), "{finding:#}");
+    }
+    assert!(report["apps"][3]["rows"][0]["requests"].as_u64() > Some(0), "{report:#}");
 }

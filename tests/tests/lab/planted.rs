@@ -1,4 +1,4 @@
-//! `squall test` finds each planted fault by its rule, mends it, and has nothing to say of what follows all advice.
+//! `squall test` finds each planted fault by its rule, and has no finding for manifests that follow all advice.
 
 use std::path::Path;
 
@@ -62,10 +62,10 @@ kind: Service
 metadata: {name: cache}
 spec: {selector: {app: cache}, ports: [{port: 6379}]}
 ";
-const PLANTED: &str = include_str!("../../rehearsals/planted.yaml");
+const PLANTED: &str = include_str!("../../fixtures/planted.yaml");
 
 /// Returns the exit code and the result of a test of these manifests.
-async fn told(folder: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Value)> {
+async fn report(folder: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Value)> {
     std::fs::write(folder.join("k8s.yaml"), text)?;
     let output = Ctl::in_folder(folder)?.run(format!("test k8s.yaml -o json {flags}").trim_end()).await?;
     Ok((output.code, serde_json::from_str(&output.stdout).with_context(|| format!("{output:?}"))?))
@@ -73,14 +73,18 @@ async fn told(folder: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Va
 
 #[tokio::test]
 #[ignore = "takes minutes; ./check full runs it"]
-async fn each_planted_fault_is_found_and_mended() {
+async fn each_planted_fault_is_found_with_its_remedy() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().unwrap();
-    let (code, good) = told(folder.path(), GOOD, "").await.unwrap();
-    assert!(code == 0 && good["mends"].as_array().unwrap().is_empty(), "{good:#}");
+    let (code, good) = report(folder.path(), GOOD, "").await.unwrap();
+    assert!(
+        code == 0 && good["findings"].as_array().unwrap().iter().all(|finding| finding["severity"] == "note"),
+        "{good:#}"
+    );
     let mut wrong = Vec::new();
     for planted in manifest::parse(PLANTED).unwrap().as_array().unwrap() {
-        let [rule, only] = ["rule", "only"].map(|field| planted[field].as_str().unwrap());
+        let [rule, only, severity, remedy] =
+            ["rule", "only", "severity", "remedy"].map(|field| planted[field].as_str().unwrap());
         let mut text = GOOD.to_owned();
         for edit in planted["edits"].as_array().unwrap() {
             let [from, to] = [0, 1].map(|side| edit[side].as_str().unwrap());
@@ -90,10 +94,11 @@ async fn each_planted_fault_is_found_and_mended() {
         if only == "back-end" {
             text = format!("{text}---\n{CACHE}");
         }
-        let (code, told) = told(folder.path(), &text, &format!("--only {only}")).await.unwrap();
-        let proven = |mend: &Value| mend["rule"] == rule && mend["isProven"] == true;
-        if code != 1 || !told["mends"].as_array().unwrap().iter().any(proven) {
-            wrong.push(format!("{rule}, {only}: exit code {code}, {:#}", told["mends"]));
+        let (code, result) = report(folder.path(), &text, &format!("--only {only}")).await.unwrap();
+        let is_expected =
+            |finding: &Value| finding["rule"] == rule && finding["severity"] == severity && finding[remedy].is_object();
+        if code != i32::from(severity == "error") || !result["findings"].as_array().unwrap().iter().any(is_expected) {
+            wrong.push(format!("{rule}, {only}: exit code {code}, {}\n{}", result["sentence"], result["findings"]));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));

@@ -8,6 +8,8 @@ use squall_api::core::v1::Container;
 const BASE_IMAGES: [&str; 4] = ["alpine", "busybox", "debian", "ubuntu"];
 /// Commands that do nothing but print and exit.
 const TRIVIAL_COMMANDS: [&str; 4] = ["echo", "exit", "false", "true"];
+/// Commands that do not wait for what they trigger.
+const BRIEF_COMMANDS: [&str; 8] = ["echo", "kill", "killall", "nginx", "pkill", "rm", "touch", "true"];
 
 /// What the `preStop` hook of a container does.
 #[derive(Debug, Clone, PartialEq)]
@@ -20,6 +22,11 @@ pub enum PreStop {
         time: Duration,
         /// The word of `exec.command` that contains the number, and the number as written; `None` for a `sleep` action.
         argument: Option<(usize, String)>,
+    },
+    /// The hook runs commands that return at once, such as `nginx -s quit`, and perhaps sleeps between them.
+    Brief {
+        /// The total of the `sleep` commands in it.
+        sleeps: Duration,
     },
     /// The hook runs a program or sends a request, so its duration is unknown.
     Opaque {
@@ -46,7 +53,11 @@ impl PreStop {
                 let number = words.last().copied().unwrap_or_default().to_owned();
                 Self::Sleep { time: *time, argument: Some((command.len() - 1, number)) }
             }
-            _ => Self::Opaque { sleeps: sleeps.into_iter().fold(Duration::ZERO, Duration::saturating_add) },
+            _ => {
+                let is_known = |words: &Vec<&str>| sleep_time(words).is_some() || returns_at_once(words);
+                let sleeps = sleeps.into_iter().fold(Duration::ZERO, Duration::saturating_add);
+                if statements.iter().all(is_known) { Self::Brief { sleeps } } else { Self::Opaque { sleeps } }
+            }
         }
     }
 }
@@ -91,6 +102,11 @@ fn statements(command: &[String]) -> Vec<Vec<&str>> {
     }
 }
 
+fn returns_at_once(words: &[&str]) -> bool {
+    let has_substitution = words.iter().any(|word| word.contains(['$', '`', '|']));
+    !has_substitution && words.first().is_some_and(|program| BRIEF_COMMANDS.contains(&base_name(program)))
+}
+
 fn sleep_time(words: &[&str]) -> Option<Duration> {
     let [program, argument] = words else { return None };
     let (number, unit) = argument.strip_suffix('m').map_or((argument.trim_end_matches('s'), 1.0), |rest| (rest, 60.0));
@@ -123,6 +139,8 @@ mod tests {
             ),
             ("exec: {command: [sh, -c, sleep 2; /deregister]}", PreStop::Opaque { sleeps: seconds(2) }),
             ("exec: {command: [sh, -c, sleep $DELAY]}", PreStop::Opaque { sleeps: Duration::ZERO }),
+            ("exec: {command: [/usr/sbin/nginx, -s, quit]}", PreStop::Brief { sleeps: Duration::ZERO }),
+            ("exec: {command: [sh, -c, sleep 9 && kill 1]}", PreStop::Brief { sleeps: seconds(9) }),
             ("exec: {command: [/wait-shutdown]}", PreStop::Opaque { sleeps: Duration::ZERO }),
             ("httpGet: {path: /drain, port: 80}", PreStop::Opaque { sleeps: Duration::ZERO }),
         ] {

@@ -13,6 +13,8 @@ mod permissions;
 mod programs;
 mod role;
 mod settings;
+#[cfg(test)]
+mod tests;
 mod traffic;
 mod validation;
 mod workload;

@@ -31,6 +31,10 @@ const DATA_STORES: [&str; 22] = [
     "vault",
     "zookeeper",
 ];
+/// The endings of images that work with a data store and hold no data themselves.
+const DATA_TOOLS: [&str; 7] = ["-k8s", "-ui", "bouncer", "exporter", "express", "operator", "proxy"];
+/// The registered ports of SQL Server, Oracle, ZooKeeper, etcd, MySQL, PostgreSQL, AMQP, Redis, Cassandra, memcached and MongoDB.
+const DATA_STORE_PORTS: [i32; 11] = [1433, 1521, 2181, 2379, 3306, 5432, 5672, 6379, 9042, 11211, 27017];
 /// Images that by default keep sessions or a database inside the pod.
 const LOCAL_STATE_IMAGES: [&str; 7] = ["dex", "gitea", "grafana", "jenkins", "keycloak", "prometheus", "pushgateway"];
 
@@ -61,7 +65,7 @@ pub enum Singleton {
     DataStore,
     /// It has a persistent volume.
     Disk,
-    /// It keeps state inside the pod.
+    /// It seems to keep state inside the pod. Its strategy runs two pods during a rollout all the same.
     LocalState,
     /// Its strategy never runs two pods at once.
     NoOverlap,
@@ -127,18 +131,24 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
         (is_controller && workload.permissions.writes && !elects_leader, Singleton::Unelected),
         (is_data_store(workload) || (workload.kind == Rolled::StatefulSet && !is_controller), Singleton::DataStore),
         (workload.claims().next().is_some(), Singleton::Disk),
-        (workload.entry.is_some() && has_local_state(workload), Singleton::LocalState),
         (never_overlaps, Singleton::NoOverlap),
+        (workload.entry.is_some() && has_local_state(workload), Singleton::LocalState),
     ]
     .into_iter()
     .find_map(|(applies, reason)| applies.then_some(reason))
 }
 
 fn is_data_store(workload: &Workload) -> bool {
-    let name = repository_name(&workload.container().image);
-    let is_tool =
-        ["exporter", "operator", "-ui", "-k8s", "proxy", "express"].iter().any(|ending| name.ends_with(ending));
-    !is_tool && DATA_STORES.iter().any(|store| name.contains(store))
+    let image = repository_name(&workload.container().image);
+    let is_tool = DATA_TOOLS.iter().any(|ending| image.ends_with(ending));
+    let is_called_database =
+        |name: &str| name.rsplit(['-', '_']).next().is_some_and(|word| ["db", "database"].contains(&word));
+    let port = workload.entry.as_ref().and_then(|entry| entry.container_port);
+    !is_tool
+        && (DATA_STORES.iter().any(|store| image.contains(store))
+            || is_called_database(image)
+            || is_called_database(&workload.object.name)
+            || port.is_some_and(|port| DATA_STORE_PORTS.contains(&port)))
 }
 
 fn has_local_state(workload: &Workload) -> bool {

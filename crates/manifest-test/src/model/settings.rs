@@ -101,11 +101,16 @@ pub fn read(model: &mut Model) {
     }
 }
 
+/// Joins a name and its value into one setting, in which the name cannot be mistaken for a host.
+fn assignment(name: &str, value: &str) -> String {
+    format!("-{}={value}", name.replace(['_', '.'], "-"))
+}
+
 fn of_configuration(object: &Object, hosts: &Hosts<'_>) -> Settings {
     let mut settings = Settings::default();
     let fields = ["data", "stringData"].into_iter().filter_map(|field| object.json.get(field)?.as_object());
     for (key, value) in fields.flatten() {
-        settings.add_text(&format!("_{key}={}", value.as_str().unwrap_or_default()), &object.namespace, hosts);
+        settings.add_text(&assignment(key, value.as_str().unwrap_or_default()), &object.namespace, hosts);
     }
     settings
 }
@@ -114,8 +119,7 @@ fn of_workload(workload: &Workload, hosts: &Hosts<'_>, configurations: &HashMap<
     let namespace = workload.object.namespace.as_str();
     let mut settings = Settings::default();
     for container in workload.pod().containers.iter().chain(&workload.pod().init_containers) {
-        let variables =
-            container.env.iter().map(|variable| format!("{}={}", variable.name.replace('_', "-"), variable.value));
+        let variables = container.env.iter().map(|variable| assignment(&variable.name, &variable.value));
         for text in container.command.iter().chain(&container.args).cloned().chain(variables) {
             settings.add_text(&text, namespace, hosts);
         }

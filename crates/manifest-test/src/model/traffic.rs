@@ -121,6 +121,7 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entr
             if is_operational && workload.facts.users != Some(true) {
                 continue;
             }
+            let is_external = ["LoadBalancer", "NodePort"].contains(&service.spec.r#type.as_str());
             let entry = Entry {
                 service: *index,
                 port_index,
@@ -132,7 +133,7 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entr
                     .filter(|path| path.starts_with('/'))
                     .unwrap_or("/")
                     .to_owned(),
-                is_exposed: route.is_some() || ["LoadBalancer", "NodePort"].contains(&service.spec.r#type.as_str()),
+                is_exposed: route.is_some() || is_external,
             };
             // A named port that this workload lacks may belong to another workload behind the same Service.
             if entry.container_port.is_some() || service.workloads.len() == 1 {
@@ -140,6 +141,7 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entr
                     is_operational,
                     !is_routed,
                     entry.container_port.is_none(),
+                    !is_external,
                     !entry.is_exposed,
                     service.is_headless(),
                 ];

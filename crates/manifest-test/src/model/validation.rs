@@ -191,6 +191,8 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
         metadata.name = format!("{}{index}", metadata.generate_name);
     }
     object.set_defaults();
+    // This comes before the fields that a server generates, which it would reject in a request.
+    let json = without_server_fields(&object.to_json());
     object.prepare_create();
     let mut errors = Errors::default();
     meta::validate(kind, object.meta(), &mut errors);
@@ -198,7 +200,7 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
     if let Some(first) = errors.iter().next().filter(|_| !is_from_cluster) {
         return Err(Rejection { field: first.cause().field, message: first.to_string() });
     }
-    let (name, json) = (object.meta().name.clone(), without_server_fields(&object.to_json()));
+    let name = object.meta().name.clone();
     model.objects.push(Object { document: index, kind, namespace, name, json });
     Ok(())
 }

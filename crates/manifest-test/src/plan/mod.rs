@@ -9,6 +9,8 @@ mod objects;
 mod pods;
 mod size;
 mod steps;
+#[cfg(test)]
+mod tests;
 mod timing;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -52,7 +52,7 @@ pub fn shortened(workload: &Workload, seconds: i32) -> i32 {
 pub fn hook_time(container: &Container) -> Option<Duration> {
     match PreStop::of(container) {
         PreStop::None => None,
-        PreStop::Sleep { time, .. } => Some(time.min(MAX_HOOK)),
+        PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } => Some(time.min(MAX_HOOK)),
         PreStop::Opaque { sleeps } => Some(sleeps.clamp(ASSUMED_HOOK, MAX_HOOK)),
     }
 }

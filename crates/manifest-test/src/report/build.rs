@@ -17,7 +17,7 @@ use crate::observation::{Behavior, Cause, Observation, StartFailure, describe_br
 use crate::plan;
 use crate::repository::Repository;
 use crate::rule::Rule;
-use crate::target::{Skipped, TargetKind};
+use crate::target::{Document, Skipped, TargetKind};
 
 /// The kinds that change what users see on a real cluster, and have no effect on the test cluster.
 const WITHOUT_EFFECT: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
@@ -184,7 +184,9 @@ fn without_effect(target: &TargetOutcome) -> Vec<String> {
         let document = model.document(service.object.document);
         sentences.push(format!("{} ({}: {reason})", document.title(), document.location("/spec/selector")));
     }
-    let custom = model.custom.iter().map(|index| model.document(*index).kind());
+    let skipped: BTreeSet<&str> = model.skipped.iter().map(|skipped| skipped.what.as_str()).collect();
+    let custom = model.custom.iter().map(|index| model.document(*index));
+    let custom = custom.filter(|document| !skipped.contains(document.title().as_str())).map(Document::kind);
     let policies = model.objects.iter().map(|object| object.kind_name()).filter(|kind| WITHOUT_EFFECT.contains(kind));
     let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
     custom.chain(policies).for_each(|kind| *counts.entry(kind).or_default() += 1);

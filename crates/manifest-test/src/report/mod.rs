@@ -9,6 +9,8 @@ mod markdown;
 mod patch;
 mod sarif;
 mod summary;
+#[cfg(test)]
+mod tests;
 mod text;
 
 use serde::Serialize;

@@ -44,8 +44,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
 }
 
 /// What a second pod costs.
-pub const SECOND_POD_TRADE_OFF: &str =
-    "two pods serve side by side; if the app cannot do that, state `singleton: true`";
+const SECOND_POD_TRADE_OFF: &str = "two pods serve side by side; if the app cannot do that, state `singleton: true`";
 
 /// Returns the changes that give a workload a second pod, or why that may not be safe.
 pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
@@ -57,6 +56,9 @@ pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
         return Err(
             "the app writes to the Kubernetes API and shows no leader election: check that it supports several replicas",
         );
+    }
+    if case.model.blocking_budget(workload).is_some() {
+        return Err("its budget forbids moving the only pod, which suggests that the app cannot run twice");
     }
     if case.has_exclusive_claim() {
         return Err("it would share a volume that only one node can mount");

@@ -6,11 +6,11 @@ use squall_lab::scenario::Rolled;
 use squall_referee::evidence::Breaker;
 
 use super::Case;
-use super::availability::{SECOND_POD_TRADE_OFF, second_pod};
+use super::availability::second_pod;
 use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
-use crate::model::{Budget, Pin, Role};
+use crate::model::{Pin, Role};
 use crate::rule::Rule;
 use crate::target::TargetKind;
 
@@ -88,26 +88,24 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     let finding = case
         .finding_in(budget.object.document, Rule::BlockingBudget, &pointer, message, checks)
         .caused_by("no-eviction");
-    // A store of two members loses its quorum with either.
-    let is_delicate = budget.workloads.len() > 1 || (case.workload.role == Role::ReplicatedStore && budget.pods < 3);
-    let growth = if budget.pods == 1 { second_pod(case).ok() } else { Some(Vec::new()) };
-    let Some(mut changes) = growth.filter(|_| !is_delicate) else {
-        let text = "Allowing one eviction (maxUnavailable: 1) lets drains finish, and costs a short outage each time. Keep the \
-                    budget only if an operator is to move these pods by hand.";
+    // A single pod may be protected because it cannot have a second one, and a store of two members needs both for a quorum.
+    let smallest = if case.workload.role == Role::ReplicatedStore { 3 } else { 2 };
+    if budget.pods < smallest || budget.workloads.len() > 1 {
+        let text = "Add a pod if the app supports that. Otherwise allow one eviction (maxUnavailable: 1), which may cost a \
+                    short outage in each drain. Keep the budget only if an operator is to move these pods by hand.";
         return Some(finding.with_decision(text, Vec::new()));
-    };
-    let pods = budget.pods.max(2);
-    if (Budget { pods, ..budget.clone() }).allowed_evictions() == 0 {
-        let value: Value = match (field, amount.as_str()) {
-            ("maxUnavailable", _) => 1.into(),
-            (_, Some(_)) => format!("{}%", i64::from(pods - 1) * 100 / i64::from(pods)).into(),
-            (_, None) => (pods - 1).into(),
-        };
-        changes.push(Change::Set { document: budget.object.document, pointer, value });
     }
-    let trade_off =
-        if budget.pods == 1 { SECOND_POD_TRADE_OFF } else { "the workload runs with one pod fewer during a drain" };
-    Some(finding.with_fix(changes, Symptom::EvictionRefused, Some(trade_off)))
+    let value: Value = match (&budget.spec.max_unavailable, amount.as_str()) {
+        (Some(_), _) => 1.into(),
+        (None, Some(_)) => format!("{}%", i64::from(budget.pods - 1) * 100 / i64::from(budget.pods)).into(),
+        (None, None) => (budget.pods - 1).into(),
+    };
+    let change = Change::Set { document: budget.object.document, pointer, value };
+    Some(finding.with_fix(
+        vec![change],
+        Symptom::EvictionRefused,
+        Some("the workload runs with one pod fewer during a drain"),
+    ))
 }
 
 /// Kubernetes refuses to evict a pod that several budgets cover.

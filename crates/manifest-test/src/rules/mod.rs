@@ -14,8 +14,6 @@ mod unavoidable;
 mod unexplained;
 
 #[cfg(test)]
-mod fixtures;
-#[cfg(test)]
 mod properties;
 #[cfg(test)]
 mod tests;
@@ -148,8 +146,7 @@ impl Case<'_> {
 
     /// Whether a new pod takes over from an old one in a rollout, so that probes and hooks can prevent every loss.
     fn hands_over(&self) -> bool {
-        let overlaps = self.workload.limits().is_some_and(|limits| limits.max_unavailable == 0);
-        self.is_server() || (self.workload.role == Role::Singleton(Singleton::LocalState) && overlaps)
+        self.is_server() || self.workload.role == Role::Singleton(Singleton::LocalState)
     }
 
     fn is_real(&self) -> bool {

@@ -25,7 +25,8 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let limits = workload.limits();
     let is_recreate = workload.strategy == Strategy::Recreate;
-    if !case.is_server() || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas)) {
+    if !case.hands_over() || !(is_recreate || limits.is_some_and(|limits| limits.max_unavailable >= workload.replicas))
+    {
         return None;
     }
     let checks = case.showing(GAP, &[Check::Rollout, Check::Failover, Check::Scale, Check::Undo])?;

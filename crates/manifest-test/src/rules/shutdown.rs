@@ -6,6 +6,7 @@ use serde_json::json;
 use squall_referee::evidence::Breaker;
 
 use super::{Case, POD};
+use crate::change::Change;
 use crate::check::Check;
 use crate::finding::{Finding, Symptom};
 use crate::model::{PreStop, Shutdown};
@@ -31,45 +32,32 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     if !case.hands_over() || (!case.is_real() && stated.is_some_and(|shutdown| shutdown != Shutdown::Immediate)) {
         return None;
     }
+    let hook = PreStop::of(workload.container());
+    let current = match hook {
+        PreStop::None => Duration::ZERO,
+        PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } => time,
+        PreStop::Opaque { .. } => return None,
+    };
     let mut checks = case.showing(EARLY_END, &CHECKS)?;
     // Nothing takes over from a singleton whose node goes.
     checks.retain(|check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies));
-    let seconds = ENDPOINT_PROPAGATION_SECONDS;
-    let pointer = case.in_container("/lifecycle/preStop");
-    let hook = PreStop::of(workload.container());
-    let (current, change) = match &hook {
-        PreStop::None => (Duration::ZERO, case.set(&pointer, json!({"sleep": {"seconds": seconds}}))),
-        PreStop::Sleep { time, argument: None } => (*time, case.set(&format!("{pointer}/sleep/seconds"), seconds)),
-        PreStop::Sleep { time, argument: Some((index, number)) } => {
-            let pointer = format!("{pointer}/exec/command");
-            let mut command = case.written(&pointer)?.clone();
-            let (before, after) = command[index].as_str()?.rsplit_once(number.as_str())?;
-            command[index] = format!("{before}{seconds}{after}").into();
-            (*time, case.set(&pointer, command))
-        }
-        // A hook has one handler, so a sleep cannot be added without replacing it or relying on a shell.
-        PreStop::Opaque { .. } => return None,
-    };
-    if checks.is_empty() || current >= Duration::from_secs(seconds.into()) {
+    if checks.is_empty() || current.as_secs() >= ENDPOINT_PROPAGATION_SECONDS.into() {
         return None;
     }
     let assumption = (!case.is_real() && stated.is_none())
         .then_some("the app stops accepting connections on SIGTERM; otherwise state `onSigterm: drain`");
+    let pointer = case.in_container("/lifecycle/preStop");
     let finding = case.finding(Rule::PreStop, &pointer, "pods exit while nodes still send them requests", checks);
     let cause = if hook == PreStop::None { "no-hook" } else { "short-hook" };
     let finding =
         Finding { assumption, ..finding }.caused_by(cause).advice_if(current >= MARGINAL_HOOK && !case.is_real());
-    if workload.grace_seconds() == 0 {
-        let text = "With a grace period of 0, no hook runs. Either allow 10 s and add a preStop sleep of 5 s, or accept the loss.";
-        return Some(finding.with_decision(text, Vec::new()));
-    }
-    if hook == PreStop::None && !case.has_kubernetes(SLEEP_ACTION_SINCE) {
-        let text = "The `sleep` action needs Kubernetes 1.30. If the image has a `sleep` program, run `sleep 5` in a preStop hook.";
-        return Some(finding.with_decision(text, Vec::new()));
-    }
+    let change = match longer_hook(case, &hook, &pointer) {
+        Ok(change) => change,
+        Err(decision) => return Some(finding.with_decision(decision, Vec::new())),
+    };
     // The hook counts against the grace period. Where the user chose that period, the app keeps all of it.
     let grace = format!("{POD}/terminationGracePeriodSeconds");
-    let added = i64::from(seconds).saturating_sub_unsigned(current.as_secs());
+    let added = i64::from(ENDPOINT_PROPAGATION_SECONDS).saturating_sub_unsigned(current.as_secs());
     let longer = case.written(&grace).map(|_| case.set(&grace, workload.grace_seconds().saturating_add(added)));
     let trade_off = match longer {
         Some(_) => "each pod takes up to 5 s longer to stop",
@@ -78,9 +66,37 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
     Some(finding.with_fix([change].into_iter().chain(longer).collect(), EARLY_END, Some(trade_off)))
 }
 
+/// Returns the change that makes the hook at `pointer` sleep long enough, or what the user has to decide instead.
+fn longer_hook(case: &Case<'_>, hook: &PreStop, pointer: &str) -> Result<Change, &'static str> {
+    let seconds = ENDPOINT_PROPAGATION_SECONDS;
+    match hook {
+        _ if case.workload.grace_seconds() == 0 => Err(
+            "With a grace period of 0, no hook runs. Either allow 10 s and add a preStop sleep of 5 s, or accept the loss.",
+        ),
+        PreStop::None if !case.has_kubernetes(SLEEP_ACTION_SINCE) => Err(
+            "The `sleep` action needs Kubernetes 1.30. If the image has a `sleep` program, run `sleep 5` in a preStop hook.",
+        ),
+        PreStop::None => Ok(case.set(pointer, json!({"sleep": {"seconds": seconds}}))),
+        PreStop::Sleep { argument: None, .. } => Ok(case.set(&format!("{pointer}/sleep/seconds"), seconds)),
+        PreStop::Sleep { argument: Some((index, number)), .. } => {
+            let pointer = format!("{pointer}/exec/command");
+            let mut command = case.written(&pointer).cloned().unwrap_or_default();
+            if let Some((before, after)) = command[index].as_str().and_then(|word| word.rsplit_once(number.as_str())) {
+                command[index] = format!("{before}{seconds}{after}").into();
+            }
+            Ok(case.set(&pointer, command))
+        }
+        PreStop::Brief { .. } | PreStop::Opaque { .. } => Err(
+            "The hook must wait 5 s before it does anything else. A hook has only one handler, so that needs a shell and a \
+             `sleep` program in the image, or a delay in the app.",
+        ),
+    }
+}
+
 /// A hook that outlasts the grace period is killed, and the app with it.
 pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
-    let (PreStop::Sleep { time, .. } | PreStop::Opaque { sleeps: time }) = PreStop::of(case.workload.container())
+    let (PreStop::Sleep { time, .. } | PreStop::Brief { sleeps: time } | PreStop::Opaque { sleeps: time }) =
+        PreStop::of(case.workload.container())
     else {
         return None;
     };

@@ -58,9 +58,9 @@ fn role(case: &Case<'_>) -> Option<(Rule, String)> {
         Role::Singleton(reason) => {
             let why = match reason {
                 Singleton::Stated => "is stated to be a singleton",
-                Singleton::DataStore => "holds data",
+                Singleton::DataStore => "is a data store or a StatefulSet",
                 Singleton::Disk => "has a persistent volume",
-                Singleton::LocalState => "seems to keep state inside its pod",
+                Singleton::LocalState => "seems to keep state inside its pod (if not, state `singleton: false`)",
                 Singleton::NoOverlap => "has a strategy that never runs two pods",
                 Singleton::Unelected => "writes to the Kubernetes API without leader election",
             };

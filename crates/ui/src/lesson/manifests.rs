@@ -5,11 +5,11 @@ use crate::surroundings::Surroundings;
 
 /// An ordinary Deployment with its service, for a reader who has brought none.
 pub const SAMPLE: &str = "kubia-deployment-and-service-v1.yaml";
-const MENDED: &str = "test mended.yaml --only rollout,drain";
+const TEST_FIXED: &str = "test fixed.yaml --only rollout,drain";
 
 /// Returns the words of the command that tests manifests.
 pub fn test(path: &str) -> [&str; 6] {
-    ["test", path, "--only", "rollout,drain", "--mended", "mended.yaml"]
+    ["test", path, "--only", "rollout,drain", "--fixed", "fixed.yaml"]
 }
 
 pub const STEPS: &[Step] = &[
@@ -28,17 +28,17 @@ pub const STEPS: &[Step] = &[
         holds: |_, around| answer(around).is_some(),
         title: ["Read the answer", "결과 읽기"],
         text: [
-            "Each case says how many requests were lost, and why. MEND names the line to change. Squall has put these \
+            "Each case says how many requests were lost, and why. FIX shows the change to make. Squall has put these \
              changes into a copy of the manifests: test it too.",
-            "시나리오마다 요청이 몇 개나, 왜 유실됐는지 나옵니다. MEND는 고쳐야 할 줄입니다. Squall이 이 수정을 반영한 사본을 만들어 \
+            "시나리오마다 요청이 몇 개나, 왜 유실됐는지 나옵니다. FIX는 적용할 수정 내용입니다. Squall이 이 수정을 반영한 사본을 만들어 \
              두었으니 사본도 테스트해 보세요.",
         ],
-        button: Some((["Test the mended copy", "수정본 테스트하기"], Deed::Run(MENDED))),
+        button: Some((["Test the fixed copy", "수정본 테스트하기"], Deed::Run(TEST_FIXED))),
     },
     Step {
         holds: |_, around| {
-            let is_tested = last(around, MENDED).is_some_and(|command| command.code.is_some_and(|code| code >= 0));
-            is_tested || answer(around).is_some_and(|answer| !answer.contains("MEND "))
+            let is_tested = last(around, TEST_FIXED).is_some_and(|command| command.code.is_some_and(|code| code >= 0));
+            is_tested || answer(around).is_some_and(|answer| !answer.contains("FIX "))
         },
         title: ["Ask before you deploy", "배포하기 전에 확인하기"],
         text: [

@@ -133,7 +133,7 @@ mod tests {
 
     #[test]
     fn a_step_is_pressed_once_and_notices_when_its_state_is_gone() {
-        let (picture, tested) = (Picture::default(), after(&[("test web.yaml", "MEND  web.yaml:3\nFAIL", Some(1))]));
+        let (picture, tested) = (Picture::default(), after(&[("test web.yaml", "FIX (verified)\nFAIL", Some(1))]));
         let mut progress = Progress::towards(Course::Manifests, 0);
         assert_eq!((progress.phase(), progress.press()), (Phase::SettingUp, None));
         assert_eq!(progress.look(&picture, &after(&[])), None);

@@ -26,6 +26,12 @@ pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Optio
     output.contains("library charts are not installable").then(|| LIBRARY.to_owned())
 }
 
+/// Whether a chart refuses to render until it is given values: by `required`, `fail` or its schema.
+pub fn asks_for_values(output: &str, options: &HelmOptions) -> bool {
+    let has_values = !options.values.is_empty() || !options.set.is_empty();
+    !has_values && (output.contains("execution error at") || output.contains("values don't meet the specifications"))
+}
+
 /// Returns the first template that an error names. In a chain of `include` calls, that is the outermost one.
 pub fn position(output: &str) -> Option<Position> {
     let error = output.find("Error:").map_or(output, |start| &output[start..]);
@@ -51,6 +57,14 @@ mod tests {
             assert_eq!(position(output), Some(Position { source: "web/templates/a.yaml".to_owned(), line }));
         }
         assert_eq!(position("Error: Chart.yaml file is missing"), None);
+    }
+
+    #[test]
+    fn a_chart_asks_for_values_only_if_it_got_none() {
+        let required = "Error: execution error at (web/templates/a.yaml:8:15): image.tag is required";
+        assert!(asks_for_values(required, &HelmOptions::default()));
+        assert!(!asks_for_values(required, &HelmOptions { set: vec!["a=b".to_owned()], ..HelmOptions::default() }));
+        assert!(!asks_for_values("Error: parse error at (web/templates/a.yaml:2)", &HelmOptions::default()));
     }
 
     #[test]

@@ -53,6 +53,10 @@ pub async fn render(chart: Entry, request: &Request) -> anyhow::Result<Rendered>
             };
             Rendered::Target(background::run(read).await?)
         }
+        // Such a chart works as intended. It is an error only if the user asked for this very chart.
+        Outcome::Failed(output) if !chart.is_named && failure::asks_for_values(&output, &request.helm) => {
+            Rendered::Skipped(skipped(format!("it needs values; give them in squall.yaml or with --values. {output}")))
+        }
         Outcome::Failed(output) => match failure::reason_to_skip(&output, &name, &request.helm) {
             Some(reason) => Rendered::Skipped(skipped(reason)),
             None => {

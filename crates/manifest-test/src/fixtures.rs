@@ -1,0 +1,102 @@
+//! Manifests and observations for the tests of this crate.
+
+use serde_json::Value;
+use squall_api::manifest;
+use squall_referee::evidence::{Breaker, Obstacle};
+
+use crate::check::Check;
+use crate::model::{Context, Model};
+use crate::observation::fixtures::losing;
+use crate::observation::{Behavior, Observation};
+use crate::target::{Document, Target};
+
+/// A workload that follows all advice, with its Service and its budget.
+pub const GOOD: &str = "\
+apiVersion: apps/v1
+kind: Deployment
+metadata: {name: web}
+spec:
+  replicas: 3
+  minReadySeconds: 10
+  selector: {matchLabels: {app: web}}
+  template:
+    metadata: {labels: {app: web, version: v1}}
+    spec:
+      topologySpreadConstraints: [{maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway}, {maxSkew: 1, topologyKey: topology.kubernetes.io/zone, whenUnsatisfiable: ScheduleAnyway}]
+      containers:
+      - name: web
+        image: shop/web:1
+        ports: [{containerPort: 8080}]
+        lifecycle: {preStop: {sleep: {seconds: 5}}}
+        readinessProbe: {tcpSocket: {port: 8080}}
+        livenessProbe: {httpGet: {path: /, port: 8080}}
+        startupProbe: {tcpSocket: {port: 8080}, failureThreshold: 30}
+---
+apiVersion: v1
+kind: Service
+metadata: {name: web}
+spec: {selector: {app: web}, ports: [{port: 80, targetPort: 8080}]}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata: {name: web}
+spec: {maxUnavailable: 1, selector: {matchLabels: {app: web}}}
+";
+
+/// A database with its Service.
+pub const DATABASE: &str = "
+{apiVersion: apps/v1, kind: StatefulSet, metadata: {name: db}, spec: {selector: {matchLabels: {app: db}},
+ template: {metadata: {labels: {app: db}}, spec: {containers: [{name: db, image: postgres}]}}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: db}, spec: {selector: {app: db}, ports: [{port: 5432}]}}
+";
+
+/// Returns [`GOOD`] with some edits. `+` as the old text appends a document.
+pub fn edited(edits: &[[&str; 2]]) -> String {
+    edits.iter().fold(GOOD.to_owned(), |text, [old, new]| {
+        assert!(*old == "+" || text.contains(old), "{old}");
+        if *old == "+" { format!("{text}\n---\n{new}\n") } else { text.replacen(old, new, 1) }
+    })
+}
+
+/// Returns the target of the file `k8s.yaml` with this text.
+pub fn target(text: &str) -> Target {
+    let documents = manifest::placed(text).unwrap_or_else(|error| panic!("{error}\n{text}")).into_iter();
+    let documents = documents.map(|(json, place)| Document { json, file: "k8s.yaml".to_owned(), place }).collect();
+    Target { name: "k8s.yaml".to_owned(), namespace: "default".to_owned(), documents, ..Target::default() }
+}
+
+/// Returns the model of valid manifests.
+pub fn model(text: &str) -> Model {
+    let model = Model::new(target(text), &Context::default());
+    assert_eq!(model.problems, [], "{text}");
+    model
+}
+
+/// Parses YAML.
+pub fn yaml(text: &str) -> Value {
+    manifest::parse(text).unwrap()
+}
+
+/// Returns a behavior for each workload in which every check that applies shows every symptom that it can.
+pub fn worst_behaviors(model: &Model) -> Vec<Behavior> {
+    let worst = |check: Check| {
+        let breakers = [Breaker::Gap, Breaker::EarlyEnd, Breaker::EarlyStart];
+        Observation {
+            causes: breakers.into_iter().flat_map(|breaker| losing(breaker, 9).causes).collect(),
+            stall: matches!(check, Check::NodeLost | Check::Webhook).then(Obstacle::default),
+            eviction_refused: true,
+            deadline_exceeded: check == Check::SlowStart,
+            is_concentrated: true,
+            pods: 8,
+            shrunk: 2,
+            restarts: 2,
+            ..losing(Breaker::Gap, 0)
+        }
+    };
+    let behaviors = model.workloads.iter().map(|workload| {
+        let checks = Check::ALL.iter().filter(|check| check.applies(model, workload));
+        Behavior { observations: checks.map(|check| (*check, worst(*check))).collect(), ..Behavior::default() }
+    });
+    behaviors.collect()
+}

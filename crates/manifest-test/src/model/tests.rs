@@ -1,0 +1,133 @@
+//! What the model concludes from manifests.
+
+use super::*;
+use crate::fixtures::{DATABASE, GOOD, edited, model, target};
+
+const ONE_POD: [&str; 2] = ["replicas: 3", "replicas: 1"];
+const METRICS_ONLY: [&str; 2] = ["{port: 80,", "{name: metrics, port: 80,"];
+
+fn rbac(resources: &str, verbs: &str) -> String {
+    format!(
+        "{{apiVersion: rbac.authorization.k8s.io/v1, kind: Role, metadata: {{name: a}}, \
+          rules: [{{apiGroups: ['*'], resources: [{resources}], verbs: [{verbs}]}}]}}\n---\n\
+         {{apiVersion: rbac.authorization.k8s.io/v1, kind: RoleBinding, metadata: {{name: a}}, \
+          roleRef: {{kind: Role, name: a}}, subjects: [{{kind: ServiceAccount, name: default}}]}}"
+    )
+}
+
+fn problems(text: &str) -> Vec<String> {
+    let model = Model::new(target(text), &Context::default());
+    model.problems.iter().map(|problem| format!("{:?} {}", problem.kind, problem.location)).collect()
+}
+
+#[test]
+fn the_role_says_who_has_users_and_who_may_have_a_second_pod() {
+    let (writes, elects, reads) =
+        (rbac("pods", "watch, update"), rbac("pods, leases", "watch, update"), rbac("pods", "watch"));
+    let recreate = ["replicas: 3", "replicas: 1\n  strategy: {type: Recreate}"];
+    let data =
+        ["tty: false", "volumeMounts: [{name: a, mountPath: /var/lib/app}]\n      volumes: [{name: a, emptyDir: {}}]"];
+    let last = ["startupProbe: {tcpSocket: {port: 8080}, failureThreshold: 30}", "tty: false"];
+    let stated = |fact| ["version: v1}}", fact];
+    let cases: &[(&[[&str; 2]], Role, bool)] = &[
+        (&[ONE_POD], Role::Server, true),
+        (&[METRICS_ONLY], Role::Worker, false),
+        (&[["shop/web:1", "prom/node-exporter"]], Role::Worker, false),
+        (&[METRICS_ONLY, stated("version: v1}, annotations: {squall.dev/users: 'true'}}")], Role::Server, true),
+        (
+            &[stated("version: v1}, annotations: {squall.dev/singleton: 'true'}}")],
+            Role::Singleton(Singleton::Stated),
+            true,
+        ),
+        (&[ONE_POD, METRICS_ONLY, ["+", &elects]], Role::Controller { elects_leader: true }, false),
+        (&[ONE_POD, METRICS_ONLY, ["+", &writes]], Role::Singleton(Singleton::Unelected), false),
+        (&[recreate, ["+", &reads]], Role::Singleton(Singleton::NoOverlap), false),
+        (&[recreate], Role::Singleton(Singleton::NoOverlap), true),
+        (&[ONE_POD, last, data], Role::Singleton(Singleton::LocalState), true),
+        (&[ONE_POD, ["shop/web:1", "shop/orders-db"]], Role::Singleton(Singleton::DataStore), true),
+        (&[ONE_POD, ["targetPort: 8080", "targetPort: 27017"]], Role::Singleton(Singleton::DataStore), true),
+        (&[["kind: Deployment", "kind: StatefulSet"], ["shop/web:1", "bitnami/kafka"]], Role::ReplicatedStore, true),
+    ];
+    for (edits, role, has_users) in cases {
+        let workload = model(&edited(edits)).workloads.remove(0);
+        assert_eq!((workload.role, workload.entry.is_some()), (*role, *has_users), "{edits:?}");
+    }
+}
+
+#[test]
+fn users_come_through_the_port_that_an_ingress_names() {
+    let ingress = "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: a}, spec: {rules: [{host: '*.example.com', \
+                   http: {paths: [{path: /cart, pathType: Prefix, backend: {service: {name: web, port: {name: shop}}}}]}}]}}";
+    let ports = ["{port: 80, targetPort: 8080}", "{name: admin, port: 81}, {name: shop, port: 80, targetPort: 8080}"];
+    let sidecar = ["containers:", "containers:\n      - {name: logs, image: logs}"];
+    let workload = model(&edited(&[ports, sidecar, ["+", ingress]])).workloads.remove(0);
+    let entry = workload.entry.as_ref().unwrap();
+    assert_eq!((entry.port.port, &*entry.host, &*entry.path), (80, "www.example.com", "/cart"));
+    assert_eq!(workload.container().name, "web");
+}
+
+#[test]
+fn a_workload_depends_on_the_services_that_its_settings_name() {
+    let settings =
+        "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {url: 'db-0.db.default.svc:5432'}}";
+    for (container, expected) in [
+        ("env: [{name: URL, value: 'postgres://me:secret@db:5432/shop'}]", &[1][..]),
+        ("envFrom: [{configMapRef: {name: settings}}]", &[1]),
+        ("args: [--db, '0', db.other]", &[]),
+        ("env: [{name: DB, value: none}]", &[]),
+    ] {
+        let edit = ["ports: [{containerPort: 8080}]", container];
+        assert_eq!(
+            model(&edited(&[edit, ["+", DATABASE], ["+", settings]])).workloads[0].dependencies,
+            expected,
+            "{container}"
+        );
+    }
+}
+
+#[test]
+fn a_problem_has_its_line_and_the_other_objects_are_kept() {
+    assert_eq!(problems(&edited(&[["replicas: 3", "replica: 3"]])), ["Rejected k8s.yaml:5"]);
+    assert_eq!(problems(&edited(&[["policy/v1", "policy/v1beta1"]])), ["Rejected k8s.yaml:26"]);
+    assert_eq!(
+        problems(&edited(&[["tcpSocket: {port: 8080}}", "tcpSocket: {port: http}}"]])),
+        ["Rejected k8s.yaml:12"]
+    );
+    assert_eq!(
+        problems(&format!("{GOOD}---\n{}", GOOD.replace("replicas: 3", "replicas: 2")))[..2],
+        ["Conflict k8s.yaml:31", "Repetition k8s.yaml:51"]
+    );
+    let model = Model::new(target(&edited(&[["port: 80,", "port: 0,"]])), &Context::default());
+    assert_eq!((model.problems.len(), model.workloads.len()), (1, 1));
+}
+
+#[test]
+fn a_dump_of_a_cluster_is_tested_without_what_controllers_made() {
+    let metadata =
+        ["metadata: {name: web}", "status: {replicas: 2}\nmetadata: {name: web, uid: a, resourceVersion: '7'}"];
+    let pod = "{apiVersion: v1, kind: Pod, metadata: {name: web-1, labels: {app: web}, \
+               ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: a, uid: b, controller: true}]}}";
+    let model = model(&edited(&[metadata, ["replicas: 3", "replicas: 3\n  fieldOfTheFuture: 1"], ["+", pod]]));
+    let workload = &model.workloads[0];
+    assert!(model.skipped.is_empty() && !workload.shares_selector);
+    assert_eq!(workload.object.json["metadata"].get("resourceVersion"), None);
+}
+
+#[test]
+fn every_workload_that_is_not_tested_is_listed() {
+    for edit in [
+        ["replicas: 3", "replicas: 0"],
+        ["replicas: 3", "paused: true"],
+        ["replicas: 3", "replicas: many"],
+        ["apps/v1\nkind: Deployment", "argoproj.io/v1alpha1\nkind: Rollout"],
+        ["apps/v1\nkind: Deployment", "apps/v1\nkind: ReplicaSet"],
+    ] {
+        let model = Model::new(target(&edited(&[edit])), &Context::default());
+        assert_eq!((model.workloads.len(), model.skipped.len()), (0, 1), "{edit:?}");
+    }
+    let many: Vec<String> = (0..=MAX_WORKLOADS)
+        .map(|index| GOOD.split("---").next().unwrap().replace("web", &format!("web{index}")))
+        .collect();
+    let model = model(&many.join("---\n"));
+    assert_eq!((model.workloads.len(), model.skipped.len()), (0, MAX_WORKLOADS + 1));
+}

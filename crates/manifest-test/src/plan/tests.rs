@@ -1,0 +1,89 @@
+//! What the test cluster gets in place of the user's manifests.
+
+use std::path::Path;
+
+use serde_json::Value;
+use squall_api::manifest;
+
+use super::*;
+use crate::fixtures::{DATABASE, GOOD, edited, model, yaml};
+
+/// Returns the objects of the namespace `default`, after checking that they are valid.
+fn deployed(edits: &[[&str; 2]]) -> Vec<Value> {
+    let user = model(&edited(edits));
+    let text = &Plan::new(&user, &batches(&user)[0], &[Check::Rollout], Variant::Usual).files["in-default.yaml"];
+    model(text);
+    manifest::documents(text).unwrap()
+}
+
+fn pod(edits: &[[&str; 2]]) -> Value {
+    deployed(edits).pop().unwrap()["spec"]["template"]["spec"].clone()
+}
+
+#[test]
+fn every_check_makes_a_scenario_that_reads_back() {
+    let model =
+        model(&edited(&[["+", DATABASE], ["image: shop/web:1", "image: '${IMAGE}'\n        args: ['db:5432']"]]));
+    let singles = Check::ALL.iter().map(std::slice::from_ref);
+    for checks in singles.chain([Check::ALL]) {
+        let plan = Plan::new(&model, &batches(&model)[0], checks, Variant::TaintedNode);
+        let text = plan.scenario.to_yaml();
+        let read =
+            Scenario::read(&text, "scenario.yaml", Path::new(".")).unwrap_or_else(|error| panic!("{error}\n{text}"));
+        assert_eq!(read.to_yaml(), text);
+    }
+}
+
+#[test]
+fn a_container_listens_wherever_services_and_probes_point() {
+    let pod = pod(&[
+        ["ports: [{containerPort: 8080}]", "command: [/shared/server]"],
+        ["targetPort: 8080", "targetPort: 3000"],
+    ]);
+    let container = &pod["containers"][0];
+    assert_eq!(
+        container["ports"],
+        yaml("[{containerPort: 3000, protocol: TCP}, {containerPort: 8080, protocol: TCP}]")
+    );
+    assert_eq!(container.get("command"), None);
+}
+
+#[test]
+fn what_only_the_users_cluster_has_is_not_required() {
+    let needs = "nodeSelector: {kubernetes.io/arch: arm64}\n      readinessGates: [{conditionType: example.com/lb}]\n      \
+                 runtimeClassName: gvisor\n      volumes: [{name: a, persistentVolumeClaim: {claimName: shared}}]\n      containers:";
+    let gpu = "image: a\n        resources: {limits: {nvidia.com/gpu: 1, cpu: 64}}";
+    let text = pod(&[["containers:", needs], ["image: shop/web:1", gpu]]).to_string();
+    for word in ["arm64", "readinessGates", "gvisor", "claimName", "gpu", "cpu"] {
+        assert!(!text.contains(word), "{word}: {text}");
+    }
+}
+
+#[test]
+fn objects_that_pods_refer_to_are_made_up_and_listed() {
+    let edits = [[
+        "image: shop/web:1",
+        "image: a\n        env: [{name: A, valueFrom: {secretKeyRef: {name: login, key: password}}}]",
+    ]];
+    assert_eq!(deployed(&edits)[0]["stringData"], yaml("password: assumed"));
+    assert_eq!(assumptions(&model(&edited(&edits))), ["Secret login exists, with password"]);
+}
+
+#[test]
+fn a_large_workload_shrinks_with_its_budget_and_its_strategy() {
+    let large = ["replicas: 3", "replicas: 100000\n  strategy: {rollingUpdate: {maxSurge: 0, maxUnavailable: 100}}"];
+    for (budget, allowed) in [("{minAvailable: 99999", 1), ("{minAvailable: 100000", 0)] {
+        let objects = deployed(&[large, ["{maxUnavailable: 1, selector", &format!("{budget}, selector")]]);
+        assert_eq!(objects[1]["spec"]["maxUnavailable"], allowed);
+        assert_eq!(objects[2]["spec"]["replicas"], 8);
+        assert_eq!(objects[2]["spec"]["strategy"]["rollingUpdate"], yaml("{maxSurge: 0, maxUnavailable: 1}"));
+    }
+}
+
+#[test]
+fn many_workloads_are_split_into_batches_that_cover_each_once() {
+    let many: Vec<String> = (0..30).map(|index| GOOD.replace("web", &format!("web{index}"))).collect();
+    let batches = batches(&model(&many.join("---\n")));
+    assert!(batches.iter().all(|batch| batch.deployed.len() <= BATCH_SIZE));
+    assert!(batches.iter().flat_map(|batch| batch.observed.clone()).eq(0..30));
+}

@@ -1,0 +1,100 @@
+//! Every format of one report, and the baseline.
+
+use squall_referee::evidence::Breaker;
+
+use super::*;
+use crate::baseline::Baseline;
+use crate::engine::{Outcome, TargetOutcome};
+use crate::finding::{Comparison, Remedy};
+use crate::fixtures::{GOOD, edited, target};
+use crate::model::{Context, Model};
+use crate::observation::Behavior;
+use crate::observation::fixtures::{behavior, losing};
+use crate::repository::Repository;
+use crate::rules;
+
+const NO_HOOK: [&str; 2] = ["lifecycle: {preStop: {sleep: {seconds: 5}}}", "tty: false"];
+const HOSTILE: &str = r#"{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: "a\e[31m\n::error::<b>"}}"#;
+
+/// Returns the outcome of a rollout in which each workload lost requests for one cause, and every fix left `after` of them.
+fn outcome(text: &str, breaker: Breaker, after: usize) -> Outcome {
+    let model = Model::new(target(text), &Context::default());
+    let behaviors: Vec<Behavior> =
+        model.workloads.iter().map(|_| behavior([(Check::Rollout, losing(breaker, 22))])).collect();
+    let mut findings = rules::find(&model, &behaviors);
+    for finding in &mut findings {
+        if let Remedy::Fix(fix) = &mut finding.remedy {
+            fix.verification.comparisons = vec![Comparison { check: Check::Rollout, before: 22, after: Some(after) }];
+        }
+    }
+    Outcome { targets: vec![TargetOutcome { model, behaviors, findings }], ..Outcome::default() }
+}
+
+fn report(outcome: &Outcome) -> Report {
+    Report::new(outcome, &[], &Repository::default())
+}
+
+fn formats(report: &Report) -> [String; 6] {
+    let sarif = sarif(report, &Repository::default()).to_string();
+    [text(report), markdown(report), junit(report), html(report, &[]), sarif, serde_json::to_string(report).unwrap()]
+}
+
+#[test]
+fn every_format_has_the_fix_and_the_skipped_workload_and_no_control_character() {
+    let report = report(&outcome(&edited(&[NO_HOOK, ["+", HOSTILE]]), Breaker::EarlyEnd, 0));
+    for format in formats(&report) {
+        assert!(format.contains("seconds: 5") && format.contains("only Deployments"), "{format}");
+        assert!(
+            !format.contains('\u{1b}') && !format.lines().any(|line| line.trim_start().starts_with("::")),
+            "{format}"
+        );
+    }
+    assert_eq!(
+        text(&report).lines().last(),
+        Some("FAIL: 1 error, 1 with a verified fix; 1 workload tested in 1 check; 1 skipped (0 s)")
+    );
+}
+
+#[test]
+fn a_fix_that_only_lessens_the_symptom_is_not_offered() {
+    let outcome = outcome(&edited(&[NO_HOOK]), Breaker::EarlyEnd, 19);
+    let text = text(&report(&outcome));
+    assert!(text.contains("could not verify it (rollout 22 → 19)") && !text.contains("FIX"), "{text}");
+    assert!(!fixed_manifests(&outcome).contains("preStop"));
+}
+
+#[test]
+fn each_workload_gets_its_own_patch() {
+    let web = edited(&[NO_HOOK]);
+    let text = text(&report(&outcome(&format!("{web}---\n{}", web.replace("web", "cart")), Breaker::EarlyEnd, 0)));
+    assert!(text.contains("- name: web\n") && text.contains("- name: cart\n"), "{text}");
+}
+
+#[test]
+fn a_run_without_a_tested_workload_or_with_a_warning_has_no_verdict() {
+    let untested = report(&outcome(HOSTILE, Breaker::Fault, 0));
+    assert_eq!(untested.verdict, Verdict::Inconclusive);
+    assert_eq!(sarif(&untested, &Repository::default())["runs"][0]["invocations"][0]["executionSuccessful"], false);
+    assert!(junit(&untested).contains("<error "));
+    let good = || outcome(GOOD, Breaker::Fault, 0);
+    assert_eq!(report(&good()).verdict, Verdict::Pass);
+    assert_eq!(report(&Outcome { warnings: vec!["busy".to_owned()], ..good() }).verdict, Verdict::Inconclusive);
+}
+
+#[test]
+fn an_accepted_finding_hides_no_other() {
+    let repository = Repository::default();
+    let verdict = |baseline: &str, mut outcome: Outcome| {
+        Baseline::parse(baseline).unwrap().apply(&mut outcome, &repository);
+        report(&outcome).verdict
+    };
+    let known = || outcome(&edited(&[NO_HOOK]), Breaker::EarlyEnd, 0);
+    let baseline = Baseline::of(&known(), &repository).to_text();
+    assert_eq!(baseline, "# squall test baseline, format 2\npre-stop\tk8s.yaml: Deployment default/web\tno-hook\n");
+    assert_eq!(verdict(&baseline.replace('\n', "\r\n"), known()), Verdict::Pass);
+    let recreate = edited(&[NO_HOOK, ["replicas: 3", "replicas: 3\n  strategy: {type: Recreate}"]]);
+    assert_eq!(verdict(&baseline, outcome(&recreate, Breaker::Gap, 0)), Verdict::Fail);
+    assert_eq!(verdict("web: rollout\n", known()), Verdict::Pass, "format 1");
+    assert_eq!(verdict("web: drain\n", known()), Verdict::Fail, "format 1");
+    assert!(Baseline::parse("# squall test baseline, format 3\n").is_err());
+}
