@@ -62,7 +62,8 @@ pub fn edited(edits: &[[&str; 2]]) -> String {
 /// Returns the target of the file `k8s.yaml` with this text.
 pub fn target(text: &str) -> Target {
     let documents = manifest::placed(text).unwrap_or_else(|error| panic!("{error}\n{text}")).into_iter();
-    let documents = documents.map(|(json, place)| Document { json, file: "k8s.yaml".to_owned(), place }).collect();
+    let documents =
+        documents.map(|(json, place)| Document { json, symbolic: None, file: "k8s.yaml".to_owned(), place }).collect();
     Target { name: "k8s.yaml".to_owned(), namespace: "default".to_owned(), documents, ..Target::default() }
 }
 

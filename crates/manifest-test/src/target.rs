@@ -46,6 +46,8 @@ pub enum TargetKind {
 pub struct Document {
     /// The object as it would be sent to a cluster.
     pub json: Value,
+    /// The object with `${VAR}` or `{{ .Release.Name }}` where Squall has substituted a value; `None` if it has not.
+    pub symbolic: Option<Value>,
     /// The file that the user edits to change the object.
     pub file: String,
     /// The position of the object in that file.

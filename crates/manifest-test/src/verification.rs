@@ -34,9 +34,9 @@ pub fn deciding_checks(finding: &Finding, fixed: &Model, workload: &Workload, se
     checks.iter().copied().take(CHECKS_PER_FIX).collect()
 }
 
-/// Returns the checks that any fix may make worse, as far as the user has selected them.
+/// Returns the checks that any fix may make worse: the rollout, and the drain if the user has selected it.
 pub fn guard_checks(selected: &[Check]) -> BTreeSet<Check> {
-    selected.iter().copied().filter(|check| matches!(check, Check::Rollout | Check::Drain)).collect()
+    selected.iter().copied().filter(|check| *check == Check::Drain).chain([Check::Rollout]).collect()
 }
 
 /// Compares the behavior of a workload before and after the fixes.
@@ -46,9 +46,11 @@ pub fn compare(symptom: Symptom, checks: &[Check], before: &Behavior, after: &Be
         before: before.observations.get(check).map_or(1, |observation| symptom.measure(observation)),
         after: after.observations.get(check).map(|observation| symptom.measure(observation)),
     };
+    let not_run = Observation::default();
     let pairs = after.observations.iter().filter(|(check, _)| check.is_routine());
-    let regressions = pairs
-        .filter_map(|(check, new)| Some(format!("{check}: {}", regression(before.observations.get(check)?, new)?)));
+    let regressions = pairs.filter_map(|(check, new)| {
+        Some(format!("{check}: {}", regression(before.observations.get(check).unwrap_or(&not_run), new)?))
+    });
     let broken = after.start_failure.iter().map(|_| "the pods do not start".to_owned());
     Verification {
         comparisons: checks.iter().map(comparison).collect(),

@@ -61,7 +61,10 @@ async fn the_baseline_and_the_json_keys_of_an_earlier_release_still_work() {
 #[tokio::test]
 async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
     let _alone = ALONE.lock().await;
-    let template = WEB.replace("{name: web}", "{name: {{ .Release.Name }}-web, namespace: {{ .Release.Namespace }} }");
+    // With one pod, a drain always shows the missing budget.
+    let template = WEB
+        .replace("replicas: 3", "replicas: 1")
+        .replace("{name: web}", "{name: {{ .Release.Name }}-web, namespace: {{ .Release.Namespace }} }");
     let (_directory, ctl) = repository(&[
         (".gitignore", "build/\n"),
         ("build/web.yaml", "kind: Deployment\nmetadata: {name: broken}\nspec: {}"),
@@ -93,6 +96,8 @@ async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
     ];
     assert_eq!(results.collect::<Vec<_>>(), expected, "{output:?}");
     assert!(output.stdout.contains("blue-web: ") && output.stdout.contains("prod-web: "), "{output:?}");
+    let chart = ctl.run("test charts/web --only drain").await.unwrap();
+    assert!(chart.stdout.contains("name: \"{{ .Release.Name }}-web\""), "{chart:?}");
     let strict = ctl.run("test charts/strict").await.unwrap();
     assert!(strict.code == 1 && strict.stdout.contains("image.tag is required"), "{strict:?}");
 }

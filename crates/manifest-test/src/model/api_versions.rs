@@ -28,6 +28,9 @@ const REMOVED: [(&str, u32); 21] = [
     ("flowcontrol.apiserver.k8s.io/v1beta3", 32),
 ];
 
+/// Parts of the names of kinds that are so recent that clusters may still serve their alpha or beta versions.
+const RECENT_KINDS: [&str; 4] = ["AdmissionPolicy", "IPAddress", "ServiceCIDR", "VolumeAttributesClass"];
+
 /// What an `apiVersion` and a `kind` mean that Squall does not serve.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Unserved {
@@ -57,10 +60,13 @@ pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) ->
     let groups = || served.clone().map(|info| info.group);
     // The group of a custom resource always contains a dot.
     let is_built_in = !group.contains('.') || groups().any(|known| known == group);
-    let is_preview = group.contains('.') && (version.contains("alpha") || version.contains("beta"));
+    // Groups below `k8s.io` are reserved, and none of them reuses the name of a built-in kind.
+    let is_reserved = is_built_in || group.ends_with(".k8s.io");
+    let is_preview = (version.contains("alpha") || version.contains("beta"))
+        && (group == "resource.k8s.io" || RECENT_KINDS.iter().any(|part| kind.contains(part)));
     if let Some(info) = same_name.first() {
         let is_typo = !is_built_in && strsim::damerau_levenshtein(group, info.group) <= 1;
-        if is_typo || (is_built_in && !is_preview) {
+        if is_typo || (is_reserved && !is_preview) {
             let right = info.api_version();
             return Unserved::Invalid(format!("{api_version} has no kind {kind}; use apiVersion {right}"));
         }
@@ -107,6 +113,8 @@ mod tests {
             ("autoscaling/v2beta2", "HorizontalPodAutoscaler", "use apiVersion autoscaling/v2"),
             ("apiregistration.k8s.io/v1beta1", "APIService", "use apiVersion apiregistration.k8s.io/v1"),
             ("v1", "Deployment", "use apiVersion apps/v1"),
+            ("apps.k8s.io/v1", "Deployment", "use apiVersion apps/v1"),
+            ("networking.k8s.io/v1alpha1", "Ingress", "use apiVersion networking.k8s.io/v1"),
             ("app/v1", "Deployment", "use apiVersion apps/v1"),
             ("apps/v2", "Deployment", "use apiVersion apps/v1"),
             ("networking.k8.io/v1", "Ingress", "use apiVersion networking.k8s.io/v1"),

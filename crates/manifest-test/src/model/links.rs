@@ -28,6 +28,8 @@ pub struct Service {
     pub workloads: Vec<usize>,
     /// Whether it selects no pod of the target, tested or not.
     pub selects_nothing: bool,
+    /// Whether it selects pods that are not tested.
+    pub selects_untested: bool,
 }
 
 /// A PodDisruptionBudget.
@@ -41,6 +43,8 @@ pub struct Budget {
     pub workloads: Vec<usize>,
     /// The number of their pods.
     pub pods: i32,
+    /// Whether it also covers long-running pods that are not tested, whose number is unknown.
+    pub covers_untested: bool,
 }
 
 /// A HorizontalPodAutoscaler, or a ScaledObject of KEDA.
@@ -52,6 +56,8 @@ pub struct Autoscaler {
     pub min_pointer: &'static str,
     /// Its minimum, at least 1.
     pub min: i32,
+    /// Whether its real minimum is 0.
+    pub scales_to_zero: bool,
     /// Its maximum.
     pub max: i32,
 }
@@ -81,6 +87,7 @@ impl Budget {
     pub fn allowed_evictions(&self) -> i32 {
         match (&self.spec.max_unavailable, &self.spec.min_available) {
             (Some(unavailable), _) => rounded_up(unavailable, self.pods),
+            (None, Some(_)) if self.covers_untested => 1,
             (None, Some(available)) => self.pods.saturating_sub(rounded_up(available, self.pods)).max(0),
             (None, None) => self.pods,
         }
@@ -88,6 +95,18 @@ impl Budget {
 }
 
 impl Model {
+    /// Whether labels select the pods of any object other than a workload.
+    #[must_use]
+    pub fn selects_others(&self, labels: &Labels, workload: &Workload) -> bool {
+        let selector = Selector::from_map(labels);
+        self.target.documents.iter().enumerate().any(|(index, document)| {
+            index != workload.object.document
+                && !self.superseded.contains(&index)
+                && document.namespace_or(&self.target.namespace) == workload.object.namespace
+                && pod_labels(document).is_some_and(|labels| selector.matches(&labels))
+        })
+    }
+
     /// Whether several nodes can mount a claim of a workload; `None` if the target does not define the claim.
     #[must_use]
     pub fn is_claim_shareable(&self, workload: &Workload, name: &str) -> Option<bool> {
@@ -157,7 +176,7 @@ pub fn connect(model: &mut Model) {
     let workloads_of = |documents: &[usize]| -> Vec<usize> {
         documents.iter().filter_map(|document| tested.get(document).copied()).collect()
     };
-    let Model { objects, workloads, services, budgets, .. } = model;
+    let Model { target, objects, workloads, services, budgets, .. } = model;
     for workload in workloads.iter_mut() {
         let selector = Selector::from_label_selector(Some(&workload.selector)).unwrap_or_else(Selector::everything);
         let selected = pods.select(&workload.object.namespace, &workload.selector.match_labels, &selector);
@@ -173,16 +192,20 @@ pub fn connect(model: &mut Model) {
         let selected = workloads_of(&documents);
         selected.iter().for_each(|index| workloads[*index].services.push(services.len()));
         let selects_nothing = documents.is_empty() && !is_for_one_pod;
-        services.push(Service { object: object.clone(), spec, workloads: selected, selects_nothing });
+        let selects_untested = documents.len() > selected.len();
+        services.push(Service { object: object.clone(), spec, workloads: selected, selects_nothing, selects_untested });
     }
     for object in objects.iter().filter(|object| object.kind_name() == "PodDisruptionBudget") {
         let spec: PodDisruptionBudgetSpec = object.field("/spec");
         let Some(selector) = Selector::from_label_selector(spec.selector.as_ref()) else { continue };
         let required = spec.selector.as_ref().map(|selector| selector.match_labels.clone()).unwrap_or_default();
-        let covered = workloads_of(&pods.select(&object.namespace, &required, &selector));
+        let documents = pods.select(&object.namespace, &required, &selector);
+        let covered = workloads_of(&documents);
+        let is_long_running = |index: &&usize| !["Job", "CronJob"].contains(&target.documents[**index].kind());
+        let covers_untested = documents.iter().filter(is_long_running).count() > covered.len();
         covered.iter().for_each(|index| workloads[*index].budgets.push(budgets.len()));
         let pods = covered.iter().fold(0, |sum: i32, index| sum.saturating_add(workloads[*index].replicas));
-        budgets.push(Budget { object: object.clone(), spec, workloads: covered, pods });
+        budgets.push(Budget { object: object.clone(), spec, workloads: covered, pods, covers_untested });
     }
 }
 
@@ -203,10 +226,14 @@ fn connect_autoscalers(model: &mut Model) {
             kind.unwrap_or("Deployment"),
             document.text("/spec/scaleTargetRef/name"),
         ];
-        let min = number(min_pointer).unwrap_or(1).max(1);
+        let real_min = number(min_pointer).unwrap_or((document.kind() != "ScaledObject").into());
+        let min = real_min.max(1);
         // KEDA's default maximum.
         let max = number(max_pointer).unwrap_or(100).max(min);
-        autoscalers.insert(key.map(str::to_owned), Autoscaler { document: index, min_pointer, min, max });
+        autoscalers.insert(
+            key.map(str::to_owned),
+            Autoscaler { document: index, min_pointer, min, scales_to_zero: real_min == 0, max },
+        );
     }
     for workload in workloads {
         let key = [&workload.object.namespace, workload.object.kind_name(), &workload.object.name].map(str::to_owned);

@@ -49,12 +49,18 @@ pub fn of_accounts(model: &Model) -> HashMap<[String; 2], Permissions> {
     let mut accounts: HashMap<[String; 2], Permissions> = HashMap::new();
     for binding in model.objects_of("RoleBinding").chain(model.objects_of("ClusterRoleBinding")) {
         let role_namespace = if text(&binding.json, "/roleRef/kind") == "Role" { &binding.namespace } else { "" };
-        let Some(granted) = roles.get(&[role_namespace, text(&binding.json, "/roleRef/name")]) else { continue };
+        let name = text(&binding.json, "/roleRef/name");
+        // A role that is defined elsewhere, such as `edit`, may allow anything.
+        let is_read_only = name == "view" || name.starts_with("system:") || name.ends_with("-reader");
+        let granted = roles
+            .get(&[role_namespace, name])
+            .copied()
+            .unwrap_or(Permissions { writes: !is_read_only, ..Permissions::default() });
         for subject in items(&binding.json, "/subjects").filter(|subject| subject["kind"] == "ServiceAccount") {
             let namespace = Some(text(subject, "/namespace")).filter(|name| !name.is_empty());
             let key = [namespace.unwrap_or(&binding.namespace), text(subject, "/name")].map(str::to_owned);
             let permissions = accounts.entry(key).or_default();
-            *permissions = permissions.union(*granted);
+            *permissions = permissions.union(granted);
         }
     }
     accounts

@@ -90,6 +90,8 @@ pub fn assign(model: &mut Model) {
             && workload.claims().next().is_none()
             && !needed.contains(&index);
         workload.entry = entry.filter(|entry| workload.facts.users.unwrap_or(entry.is_exposed || !is_lone_controller));
+        workload.has_peers =
+            workload.entry.as_ref().is_some_and(|entry| model.services[entry.service].workloads.len() > 1);
         workload.main = main_container(workload);
         workload.role = role(workload);
         workload.is_back_end =
@@ -108,11 +110,11 @@ fn role(workload: &Workload) -> Role {
     let elects_leader = workload.elects_leader();
     match singleton(workload, elects_leader) {
         Some(reason) => Role::Singleton(reason),
+        None if workload.kind == Rolled::StatefulSet && is_data_store(workload) => Role::ReplicatedStore,
         None if workload.entry.is_none() && workload.permissions.watches && workload.kind != Rolled::DaemonSet => {
             Role::Controller { elects_leader }
         }
         None if workload.entry.is_none() => Role::Worker,
-        None if workload.kind == Rolled::StatefulSet && is_data_store(workload) => Role::ReplicatedStore,
         None => Role::Server,
     }
 }
@@ -130,7 +132,7 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
     [
         (is_controller && workload.permissions.writes && !elects_leader, Singleton::Unelected),
         (is_data_store(workload) || (workload.kind == Rolled::StatefulSet && !is_controller), Singleton::DataStore),
-        (workload.claims().next().is_some(), Singleton::Disk),
+        (workload.claims().next().is_some() || workload.has_inline_disk(), Singleton::Disk),
         (never_overlaps, Singleton::NoOverlap),
         (workload.entry.is_some() && has_local_state(workload), Singleton::LocalState),
     ]
@@ -141,11 +143,16 @@ fn singleton(workload: &Workload, elects_leader: bool) -> Option<Singleton> {
 fn is_data_store(workload: &Workload) -> bool {
     let image = repository_name(&workload.container().image);
     let is_tool = DATA_TOOLS.iter().any(|ending| image.ends_with(ending));
+    // `postgres`, `postgresql`, `mongodb` and `mysql57`, but not `consulting`.
+    let names_a_store = |word: &str| {
+        let word = word.trim_end_matches(|c: char| c.is_ascii_digit());
+        DATA_STORES.iter().any(|store| word.strip_prefix(store).is_some_and(|rest| ["", "db", "ql"].contains(&rest)))
+    };
     let is_called_database =
         |name: &str| name.rsplit(['-', '_']).next().is_some_and(|word| ["db", "database"].contains(&word));
     let port = workload.entry.as_ref().and_then(|entry| entry.container_port);
     !is_tool
-        && (DATA_STORES.iter().any(|store| image.contains(store))
+        && (image.split(['-', '_', '.']).any(names_a_store)
             || is_called_database(image)
             || is_called_database(&workload.object.name)
             || port.is_some_and(|port| DATA_STORE_PORTS.contains(&port)))

@@ -32,6 +32,30 @@ fn the_role_says_who_has_users_and_who_may_have_a_second_pod() {
     let cases: &[(&[[&str; 2]], Role, bool)] = &[
         (&[ONE_POD], Role::Server, true),
         (&[METRICS_ONLY], Role::Worker, false),
+        (
+            &[ONE_POD, ["{port: 80,", "{name: promo, port: 80,"], ["shop/web:1", "acme/consulting-site"]],
+            Role::Server,
+            true,
+        ),
+        (
+            &[ONE_POD, last, ["tty: false", "tty: false\n      volumes: [{name: a, hostPath: {path: /uploads}}]"]],
+            Role::Singleton(Singleton::Disk),
+            true,
+        ),
+        (
+            &[
+                ONE_POD,
+                last,
+                ["tty: false", "tty: false\n      volumes: [{name: a, hostPath: {path: /etc/localtime}}]"],
+            ],
+            Role::Server,
+            true,
+        ),
+        (
+            &[METRICS_ONLY, ["kind: Deployment", "kind: StatefulSet"], ["shop/web:1", "etcd"]],
+            Role::ReplicatedStore,
+            false,
+        ),
         (&[["shop/web:1", "prom/node-exporter"]], Role::Worker, false),
         (&[METRICS_ONLY, stated("version: v1}, annotations: {squall.dev/users: 'true'}}")], Role::Server, true),
         (
@@ -107,7 +131,9 @@ fn a_dump_of_a_cluster_is_tested_without_what_controllers_made() {
         ["metadata: {name: web}", "status: {replicas: 2}\nmetadata: {name: web, uid: a, resourceVersion: '7'}"];
     let pod = "{apiVersion: v1, kind: Pod, metadata: {name: web-1, labels: {app: web}, \
                ownerReferences: [{apiVersion: apps/v1, kind: ReplicaSet, name: a, uid: b, controller: true}]}}";
-    let model = model(&edited(&[metadata, ["replicas: 3", "replicas: 3\n  fieldOfTheFuture: 1"], ["+", pod]]));
+    let edit = |field| problems(&edited(&[metadata, ["replicas: 3", field]]));
+    assert_eq!([edit("replica: 3"), edit("replicas: -1")], [["IgnoredField k8s.yaml:6"], ["Rejected k8s.yaml:6"]]);
+    let model = model(&edited(&[metadata, ["+", pod]]));
     let workload = &model.workloads[0];
     assert!(model.skipped.is_empty() && !workload.shares_selector);
     assert_eq!(workload.object.json["metadata"].get("resourceVersion"), None);

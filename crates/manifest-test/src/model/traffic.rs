@@ -9,16 +9,22 @@ use squall_api::intstr::IntOrString;
 use super::{Model, Service, Workload, items, repository_name, text};
 
 /// The words that mark a port or a Service as one for monitoring.
-const OPERATIONAL_WORDS: [&str; 12] = [
+const OPERATIONAL_WORDS: [&str; 18] = [
     "debug",
     "exporter",
     "health",
+    "healthcheck",
+    "healthz",
     "liveness",
     "metric",
+    "metrics",
     "monitor",
+    "monitoring",
     "pprof",
     "probe",
+    "probes",
     "prom",
+    "prometheus",
     "readiness",
     "stats",
     "telemetry",
@@ -117,7 +123,8 @@ pub fn entry(model: &Model, workload: &Workload, routes: &Routes) -> Option<Entr
         let route = routes.get(&[service.object.namespace.clone(), service.object.name.clone()]);
         for (port_index, port) in service.spec.ports.iter().enumerate().filter(|(_, port)| port.protocol == "TCP") {
             let is_routed = route.is_some_and(|route| route.port == port.port || route.port == port.name);
-            let is_operational = !is_routed && !carries_users(workload, service, port);
+            let is_balanced = service.spec.r#type == "LoadBalancer" && service.spec.ports.len() == 1;
+            let is_operational = !is_routed && !is_balanced && !carries_users(workload, service, port);
             if is_operational && workload.facts.users != Some(true) {
                 continue;
             }
@@ -172,7 +179,7 @@ fn carries_users(workload: &Workload, service: &Service, port: &ServicePort) -> 
 pub fn is_operational_port(name: &str) -> bool {
     name.split('-').any(|part| {
         let part = part.trim_start_matches("https").trim_start_matches("http");
-        OPERATIONAL_WORDS.iter().any(|word| part.starts_with(word))
+        OPERATIONAL_WORDS.contains(&part)
     })
 }
 

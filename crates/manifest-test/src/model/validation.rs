@@ -54,7 +54,7 @@ pub struct Problem {
 pub enum ProblemKind {
     /// A file cannot be read, or a cluster rejects an object.
     Rejected,
-    /// A chart has a field that its kind does not have. Helm 3 drops such a field with a warning.
+    /// A chart or a dump has a field that its kind does not have. Helm 3 drops such a field with a warning.
     IgnoredField,
     /// Two documents define the same object differently.
     Conflict,
@@ -168,16 +168,16 @@ fn has_containers(value: &Value) -> bool {
 /// Validates an object as an apiserver would, and adds it to the model.
 fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> {
     let document = model.document(index);
-    // A real cluster has accepted this object, and may have added fields that are newer than Squall.
+    // The output of `kubectl get` may have fields that are newer than Squall.
     let is_from_cluster = !manifest::meta(&document.json, "uid").is_empty();
     let json = without_server_fields(&document.json);
     let namespace = if kind.info().is_namespaced() { document.namespace_or(&model.target.namespace) } else { "" };
     let namespace = namespace.to_owned();
-    if let Some(field) = decode::unknown_fields(kind, &json).into_iter().next().filter(|_| !is_from_cluster) {
+    if let Some(field) = decode::unknown_fields(kind, &json).into_iter().next() {
         let message =
             decode::from_json(kind, json.clone(), FieldValidation::Strict).err().map(|error| error.to_string());
         let rejection = Rejection { field, message: message.unwrap_or_default() };
-        if !matches!(model.target.kind, TargetKind::Chart { .. }) {
+        if !is_from_cluster && !matches!(model.target.kind, TargetKind::Chart { .. }) {
             return Err(rejection);
         }
         let message = format!("unknown field {:?} has no effect, and strict validation rejects it", rejection.field);
@@ -197,7 +197,9 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
     let mut errors = Errors::default();
     meta::validate(kind, object.meta(), &mut errors);
     object.validate(&mut errors);
-    if let Some(first) = errors.iter().next().filter(|_| !is_from_cluster) {
+    // The server has generated the selector of an existing Job, and would not accept it in a request.
+    let is_existing_job = is_from_cluster && kind.info().kind == "Job";
+    if let Some(first) = errors.iter().next().filter(|_| !is_existing_job) {
         return Err(Rejection { field: first.cause().field, message: first.to_string() });
     }
     let name = object.meta().name.clone();

@@ -1,7 +1,9 @@
 //! A Deployment, StatefulSet or DaemonSet, with what the rest of the manifests say about it.
 
 use std::collections::HashMap;
+use std::path::Path;
 
+use serde_json::Value;
 use squall_api::core::v1::{Container, PodSpec, PodTemplateSpec};
 use squall_api::intstr::IntOrString;
 use squall_api::labels::Selector;
@@ -12,8 +14,8 @@ use squall_lab::scenario::Rolled;
 use super::permissions::Permissions;
 use super::settings::Settings;
 use super::{
-    Autoscaler, Context, Entry, Facts, MAX_WORKLOADS, Model, Object, Problem, ProblemKind, Program, Role, probe_port,
-    text,
+    Autoscaler, Context, Entry, Facts, MAX_WORKLOADS, Model, Object, Problem, ProblemKind, Program, Role, items,
+    probe_port, text,
 };
 
 /// The label of a node with its name.
@@ -22,6 +24,8 @@ pub const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
 pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The taint of a node that does not respond.
 const UNREACHABLE_TAINT: &str = "node.kubernetes.io/unreachable";
+/// The directories of a node that pods mount for its sockets, devices and logs, and not to keep data.
+const NODE_SYSTEM_PATHS: [&str; 8] = ["/dev", "/etc", "/proc", "/run", "/sys", "/usr", "/var/log", "/var/run"];
 /// The longest title. Titles become parts of file names.
 const MAX_TITLE: usize = 100;
 
@@ -62,6 +66,8 @@ pub struct Workload {
     pub autoscaler: Option<Autoscaler>,
     /// Where its users reach it; `None` if it has none.
     pub entry: Option<Entry>,
+    /// Whether other workloads serve behind the Service of that entry too, like one for each zone or a canary.
+    pub has_peers: bool,
     /// What its configuration reveals.
     pub settings: Settings,
     /// What its service account may do.
@@ -191,6 +197,7 @@ impl Workload {
             budgets: Vec::new(),
             autoscaler: None,
             entry: None,
+            has_peers: false,
             settings: Settings::default(),
             permissions: Permissions::default(),
             dependencies: Vec::new(),
@@ -269,9 +276,34 @@ impl Workload {
         claims.map(|claim| claim.claim_name.as_str())
     }
 
-    /// Returns the one node or zone in which its pods must run.
+    /// Whether it keeps data in a volume that is not a claim: a disk, a network file system or a directory of its node.
+    #[must_use]
+    pub fn has_inline_disk(&self) -> bool {
+        items(&self.object.json, "/spec/template/spec/volumes").filter_map(Value::as_object).flatten().any(
+            |(kind, source)| match kind.as_str() {
+                "name"
+                | "configMap"
+                | "downwardAPI"
+                | "emptyDir"
+                | "ephemeral"
+                | "image"
+                | "persistentVolumeClaim"
+                | "projected"
+                | "secret" => false,
+                "hostPath" => {
+                    !NODE_SYSTEM_PATHS.iter().any(|system| Path::new(text(source, "/path")).starts_with(system))
+                }
+                _ => source["readOnly"] != true,
+            },
+        )
+    }
+
+    /// Returns the one node or zone in which its pods must run. With peers, others may serve from elsewhere, so there is none.
     #[must_use]
     pub fn pin(&self) -> Option<Pin> {
+        if self.has_peers {
+            return None;
+        }
         let pod = self.pod();
         let affinity = pod.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
         let required =

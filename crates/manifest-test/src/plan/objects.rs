@@ -236,7 +236,7 @@ fn lab_budget(model: &Model, batch: &Batch, budget: &Budget) -> Value {
     let covered =
         budget.workloads.iter().filter(|index| batch.deployed.contains(index)).map(|index| &model.workloads[*index]);
     let tested: i32 = covered.map(|workload| workload.replicas.min(tested_replicas(workload))).sum();
-    if let Some(spec) = object["spec"].as_object_mut().filter(|_| tested != budget.pods) {
+    if let Some(spec) = object["spec"].as_object_mut().filter(|_| tested != budget.pods || budget.covers_untested) {
         spec.remove("minAvailable");
         spec.insert("maxUnavailable".to_owned(), size::scale(budget.allowed_evictions(), budget.pods, tested).into());
     }

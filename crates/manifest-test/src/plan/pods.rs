@@ -19,6 +19,8 @@ use crate::model::{HOSTNAME_LABEL, Model, Pin, Program, Workload, ZONE_LABEL, ex
 pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
 /// The first port for containers that have none of their own.
 const SPARE_PORT: i32 = 29_000;
+/// How long a container with an assumed start time lives at least before a probe kills it.
+const START_ALLOWANCE_SECONDS: i32 = 10;
 /// The requests that exceed the largest machines for rent: 500 CPUs, which is often meant as `500m`, and 32 TiB.
 const IMPOSSIBLE_REQUESTS: [(&str, Milli); 2] = [("cpu", Milli(500_000)), ("memory", Milli((32 << 40) * 1_000))];
 /// The tags by which people mean an image that does not exist.
@@ -32,8 +34,9 @@ pub fn template(model: &Model, workload: &Workload) -> PodTemplateSpec {
     pod.containers.swap(0, workload.main);
     place(pod, workload);
     provide_volumes(pod, workload);
-    let keeps_resources =
-        model.quota_namespaces.contains(&workload.object.namespace) || has_impossible_request(workload);
+    let keeps_resources = model.quota_namespaces.contains(&workload.object.namespace)
+        || model.objects_of("LimitRange").any(|range| range.namespace == workload.object.namespace)
+        || has_impossible_request(workload);
     let host_network = std::mem::take(&mut pod.host_network);
     let ordinary = pod.containers.len();
     for (index, container) in pod.containers.iter_mut().chain(&mut pod.init_containers).enumerate() {
@@ -197,6 +200,13 @@ fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload
     if let Some(probe) = &mut container.readiness_probe {
         probe.initial_delay_seconds = timing::shortened(workload, probe.initial_delay_seconds);
         probe.period_seconds = timing::shortened(workload, probe.period_seconds);
+    }
+    // Squall made up the start time, so no probe may kill the container for it.
+    let killers =
+        [&mut container.liveness_probe, &mut container.startup_probe].into_iter().filter_map(Option::as_deref_mut);
+    for probe in killers.filter(|_| workload.facts.starts_in.is_none()) {
+        let retries = probe.period_seconds.saturating_mul(probe.failure_threshold.saturating_sub(1));
+        probe.initial_delay_seconds = probe.initial_delay_seconds.max(START_ALLOWANCE_SECONDS.saturating_sub(retries));
     }
     let all = [&mut container.readiness_probe, &mut container.liveness_probe, &mut container.startup_probe];
     for probe in all.into_iter().filter_map(Option::as_deref_mut) {

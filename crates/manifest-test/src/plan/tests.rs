@@ -60,6 +60,16 @@ fn what_only_the_users_cluster_has_is_not_required() {
 }
 
 #[test]
+fn the_labs_own_numbers_break_no_limit_and_trip_no_probe() {
+    let range = "{apiVersion: v1, kind: LimitRange, metadata: {name: a}, spec: {limits: [{type: Container, min: {memory: 64Mi}}]}}";
+    let memory =
+        ["image: shop/web:1", "image: a\n        resources: {requests: {memory: 128Mi}, limits: {memory: 256Mi}}"];
+    let pod = pod(&[memory, ["failureThreshold: 30", "failureThreshold: 1"], ["+", range]]);
+    assert_eq!(pod["containers"][0]["resources"]["requests"]["memory"], "128Mi");
+    assert_eq!(pod["containers"][0]["startupProbe"]["initialDelaySeconds"], 10);
+}
+
+#[test]
 fn objects_that_pods_refer_to_are_made_up_and_listed() {
     let edits = [[
         "image: shop/web:1",

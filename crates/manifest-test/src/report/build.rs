@@ -4,11 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use squall_lab::scenario::Rolled;
 
+use super::expressions::Expressions;
 use super::{
     DecisionReport, FindingReport, FindingStatus, FixReport, FixSummary, NoteSummary, Report, Row, SkippedReport,
     TargetReport, WorkloadReport, patch, summary, visible,
 };
 use crate::baseline::identity;
+use crate::change::Change;
 use crate::check::Check;
 use crate::engine::{Outcome, TargetOutcome};
 use crate::finding::{Finding, Fix, Remedy, Severity, Status, Symptom};
@@ -65,6 +67,7 @@ impl Report {
         let app = entry.workload.clone().unwrap_or_default();
         if let Some(fix) = finding.fix() {
             let comparisons = &fix.verification.comparisons;
+            let expressions = Expressions::of_finding(&target.model, finding);
             self.fixes.push(FixSummary {
                 rule: finding.rule,
                 app,
@@ -75,7 +78,7 @@ impl Report {
                 change: fix
                     .changes
                     .iter()
-                    .map(|change| patch::one_line(&target.model.target, change))
+                    .map(|change| patch::one_line(&target.model.target, &expressions.restore(change)))
                     .collect::<Vec<_>>()
                     .join("\n"),
                 tried: describe_verification(fix),
@@ -267,7 +270,10 @@ fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
 
 fn finding_report(model: &Model, finding: &Finding, repository: &Repository) -> FindingReport {
     let workload = finding.workload.map(|index| &model.workloads[index]);
-    let yaml = |changes| patch::yaml(&model.target, changes);
+    let expressions = Expressions::of_finding(model, finding);
+    let yaml = |changes: &[Change]| {
+        patch::yaml(&model.target, &changes.iter().map(|change| expressions.restore(change)).collect::<Vec<_>>())
+    };
     let verified = finding.fix().filter(|fix| fix.verification.is_verified());
     let decision = match (&finding.remedy, finding.fix()) {
         (Remedy::Decision { text, changes }, _) => Some(DecisionReport { text: visible(text), yaml: yaml(changes) }),

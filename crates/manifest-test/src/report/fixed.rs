@@ -2,16 +2,31 @@
 
 use squall_api::manifest;
 
-use crate::engine::Outcome;
-use crate::finding::Finding;
-use crate::verification;
+use super::expressions::Expressions;
+use crate::engine::{Outcome, TargetOutcome};
+use crate::target::{Document, TargetKind};
 
-/// Returns every object that was read, and those that fixes add, as one YAML file. Decisions are not applied.
+/// Returns every object that was read, and those that fixes add, as one YAML file. Decisions are not applied. Charts are
+/// rendered, and placeholders stay as the user wrote them.
 #[must_use]
 pub fn fixed_manifests(outcome: &Outcome) -> String {
-    let documents = outcome.targets.iter().flat_map(|target| {
-        let fixes = target.findings.iter().filter_map(Finding::fix).filter(|fix| fix.verification.is_verified());
-        verification::apply(&target.model.target, fixes).documents
-    });
+    let documents = outcome.targets.iter().flat_map(fixed_documents);
     documents.map(|document| manifest::to_yaml(&document.json)).collect::<Vec<_>>().join("---\n")
+}
+
+fn fixed_documents(outcome: &TargetOutcome) -> Vec<Document> {
+    let model = &outcome.model;
+    let is_chart = matches!(model.target.kind, TargetKind::Chart { .. });
+    let mut documents = model.target.documents.clone();
+    for document in documents.iter_mut().filter(|_| !is_chart) {
+        if let Some(symbolic) = document.symbolic.take() {
+            document.json = symbolic;
+        }
+    }
+    for finding in &outcome.findings {
+        let Some(fix) = finding.fix().filter(|fix| fix.verification.is_verified()) else { continue };
+        let expressions = if is_chart { Expressions::default() } else { Expressions::of_finding(model, finding) };
+        fix.changes.iter().for_each(|change| expressions.restore(change).apply(&mut documents));
+    }
+    documents
 }

@@ -2,6 +2,7 @@
 
 mod build;
 mod escape;
+mod expressions;
 mod fixed;
 mod html;
 mod junit;
@@ -255,6 +256,14 @@ pub struct NoteSummary {
     pub text: String,
     /// The failed requests without and with retries: `240 → 0`; empty if that was not tried.
     pub tried: String,
+}
+
+impl Report {
+    /// Returns the number of workloads that finished a check.
+    #[must_use]
+    pub fn tested(&self) -> usize {
+        self.workloads.iter().filter(|workload| !workload.rows.is_empty()).count()
+    }
 }
 
 impl Verdict {

@@ -6,14 +6,12 @@ use serde_json::{Map, Value};
 
 use super::escape::is_invisible;
 use crate::change::{Change, unescape};
-use crate::target::{Target, TargetKind};
+use crate::target::Target;
 
 /// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
 const MERGE_KEYS: [&str; 2] = ["port", "name"];
 /// The fields that come first in a mapping, as people write them.
 const LEADING_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "name", "port"];
-/// The labels and fields whose value usually contains the name of a Helm release.
-const RELEASE_FIELDS: [&str; 4] = ["app", "app.kubernetes.io/instance", "name", "release"];
 
 /// Returns changes as YAML documents. Each patch begins with a comment that names its object.
 pub fn yaml(target: &Target, changes: &[Change]) -> String {
@@ -21,11 +19,14 @@ pub fn yaml(target: &Target, changes: &[Change]) -> String {
     let mut documents = Vec::new();
     for change in changes {
         match change {
-            Change::Add(object) => documents.push(block(&templated(target, object, ""), 0)),
+            Change::Add(object) => documents.push(block(object, 0)),
             Change::Set { document, pointer, value } => {
-                let key = unescape(pointer.rsplit('/').next().unwrap_or_default());
-                let value = if key == "name" { value.clone() } else { templated(target, value, &key) };
-                insert(patches.entry(*document).or_default(), &target.documents[*document].json, pointer, value);
+                insert(
+                    patches.entry(*document).or_default(),
+                    &target.documents[*document].json,
+                    pointer,
+                    value.clone(),
+                );
             }
             Change::Remove { document, pointer } => {
                 insert(patches.entry(*document).or_default(), &target.documents[*document].json, pointer, Value::Null);
@@ -56,21 +57,6 @@ fn insert(patch: &mut Value, original: &Value, pointer: &str, value: Value) {
     });
     insert(&mut items[position], item, rest, value);
     *patch = items.into();
-}
-
-/// Replaces the release name that Squall rendered a chart with by the template expression for it.
-fn templated(target: &Target, value: &Value, field: &str) -> Value {
-    let TargetKind::Chart { release } = &target.kind else { return value.clone() };
-    match value {
-        Value::String(text) if RELEASE_FIELDS.contains(&field) => match text.strip_prefix(release.as_str()) {
-            Some(rest) if rest.is_empty() || rest.starts_with('-') => format!("{{{{ .Release.Name }}}}{rest}").into(),
-            _ => value.clone(),
-        },
-        Value::Object(fields) => {
-            fields.iter().map(|(name, field)| (name.clone(), templated(target, field, name))).collect()
-        }
-        _ => value.clone(),
-    }
 }
 
 /// Returns a mapping in block style, at an indentation.
@@ -155,10 +141,10 @@ mod tests {
     use super::*;
     use crate::target::Document;
 
-    fn target(kind: TargetKind) -> Target {
+    fn target() -> Target {
         let json =
             json!({"kind": "Pod", "metadata": {"name": "a"}, "spec": {"containers": [{"name": "x"}, {"name": "y1"}]}});
-        Target { kind, documents: vec![Document { json, ..Document::default() }], ..Target::default() }
+        Target { documents: vec![Document { json, ..Document::default() }], ..Target::default() }
     }
 
     #[test]
@@ -170,21 +156,11 @@ mod tests {
             set("/spec/list/-", json!({"key": "1"})),
             Change::Remove { document: 0, pointer: "/spec/a~1b".to_owned() },
         ];
-        let target = target(TargetKind::Manifests);
+        let target = target();
         let container = json!({"name": "y1", "args": ["a b"], "lifecycle": {"preStop": {"sleep": {"seconds": 5}}}});
         let expected = json!({"spec": {"containers": [container], "list": [{"key": "1"}], "a/b": null}});
         assert_eq!(manifest::parse(&yaml(&target, &changes)).unwrap(), expected);
         assert_eq!(one_line(&target, &changes[0]), "lifecycle: {preStop: {sleep: {seconds: 5}}}");
-    }
-
-    #[test]
-    fn a_new_object_of_a_chart_does_not_contain_the_test_release() {
-        let labels = json!({"app.kubernetes.io/instance": "test", "app.kubernetes.io/name": "tester", "env": "test"});
-        let change = Change::Add(json!({"metadata": {"name": "test-web"}, "labels": labels}));
-        let text = yaml(&target(TargetKind::Chart { release: "test".to_owned() }), &[change]);
-        let rendered = manifest::parse(&text.replace("{{ .Release.Name }}", "shop")).unwrap();
-        let labels = json!({"app.kubernetes.io/instance": "shop", "app.kubernetes.io/name": "tester", "env": "test"});
-        assert_eq!(rendered, json!({"metadata": {"name": "shop-web"}, "labels": labels}));
     }
 
     #[test]

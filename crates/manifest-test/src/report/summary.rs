@@ -10,7 +10,7 @@ pub fn judge(report: &Report) -> (Verdict, String) {
         report.findings.iter().filter(|finding| finding.is_open() && finding.severity == Severity::Advice).count();
     let accepted = report.findings.iter().filter(|finding| finding.status != FindingStatus::New).count();
     let rows = || report.workloads.iter().flat_map(|workload| &workload.rows);
-    let tested = report.workloads.iter().filter(|workload| !workload.rows.is_empty()).count();
+    let tested = report.tested();
     let scope = match tested {
         0 => "no workload was tested".to_owned(),
         _ => format!("{} tested in {}", count(tested, "workload"), count(rows().count(), "check")),
@@ -21,9 +21,10 @@ pub fn judge(report: &Report) -> (Verdict, String) {
         (Verdict::Fail, vec![format!("{}{fixes}", count(errors().count(), "error")), scope])
     } else if let Some(warning) = report.warnings.first() {
         (Verdict::Inconclusive, vec![warning.clone()])
-    } else if report.workloads.is_empty() {
+    } else if tested == 0 {
         let why = match report.skipped.first() {
             Some(first) => format!("{}: {}", first.what, first.reason),
+            None if !report.workloads.is_empty() => "none of them works".to_owned(),
             None => "the manifests have no Deployment, StatefulSet or DaemonSet".to_owned(),
         };
         (Verdict::Inconclusive, vec![format!("{scope} ({why})")])

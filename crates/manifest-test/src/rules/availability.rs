@@ -23,6 +23,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
     if !case.is_server()
         || workload.kind == Rolled::DaemonSet
         || workload.replicas != 1
+        || workload.has_peers
         || workload.pin() == Some(Pin::Node)
     {
         return None;
@@ -35,6 +36,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
         }
         None => case.finding(Rule::Replicas, "/spec/replicas", message, checks),
     };
+    let finding = finding.advice_if(workload.autoscaler.as_ref().is_some_and(|autoscaler| autoscaler.scales_to_zero));
     Some(match second_pod(case) {
         Ok(changes) => finding.with_fix(changes, GAP, Some(SECOND_POD_TRADE_OFF)),
         Err(obstacle) => {
@@ -49,7 +51,7 @@ const SECOND_POD_TRADE_OFF: &str = "two pods serve side by side; if the app cann
 /// Returns the changes that give a workload a second pod, or why that may not be safe.
 pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
     let workload = case.workload;
-    if !case.is_server() || workload.pin() == Some(Pin::Node) {
+    if !case.is_server() || workload.has_peers || workload.pin() == Some(Pin::Node) {
         return Err("the workload is meant to run once");
     }
     if workload.permissions.writes && !workload.elects_leader() {
@@ -60,10 +62,13 @@ pub fn second_pod(case: &Case<'_>) -> Result<Vec<Change>, &'static str> {
     if case.model.blocking_budget(workload).is_some() {
         return Err("its budget forbids moving the only pod, which suggests that the app cannot run twice");
     }
-    if case.has_exclusive_claim() {
+    if case.has_exclusive_volume() {
         return Err("it would share a volume that only one node can mount");
     }
     let Some(autoscaler) = &workload.autoscaler else { return Ok(vec![case.set("/spec/replicas", 2)]) };
+    if autoscaler.scales_to_zero {
+        return Err("its autoscaler could then no longer scale it to zero");
+    }
     if autoscaler.max < 2 {
         return Err("its autoscaler allows only one");
     }
@@ -104,7 +109,7 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
     let finding = finding.advice_if(!is_attracted);
     let requires_company =
         case.written(&format!("{POD}/affinity/podAffinity/requiredDuringSchedulingIgnoredDuringExecution")).is_some();
-    if requires_company || case.has_exclusive_claim() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
+    if requires_company || case.has_exclusive_volume() || !case.has_kubernetes(SPREAD_POLICIES_SINCE) {
         let text = "A topology spread constraint separates them, unless a required pod affinity or a shared volume ties them together.";
         return Some(finding.with_decision(text, Vec::new()));
     }

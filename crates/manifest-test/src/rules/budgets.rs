@@ -32,6 +32,11 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     {
         return None;
     }
+    // A budget that Squall could not read, such as one of an older API version, may cover these pods.
+    let documents = case.model.target.documents.iter().filter(|document| document.kind() == "PodDisruptionBudget");
+    if documents.count() > case.model.objects_of("PodDisruptionBudget").count() {
+        return None;
+    }
     let symptom = Symptom::Lost(Breaker::Gap);
     let checks = case.showing(symptom, &[Check::Drain])?;
     let message = match workload.replicas {
@@ -89,8 +94,9 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
         .finding_in(budget.object.document, Rule::BlockingBudget, &pointer, message, checks)
         .caused_by("no-eviction");
     // A single pod may be protected because it cannot have a second one, and a store of two members needs both for a quorum.
-    let smallest = if case.workload.role == Role::ReplicatedStore { 3 } else { 2 };
-    if budget.pods < smallest || budget.workloads.len() > 1 {
+    let smallest = if case.workload.kind == Rolled::StatefulSet || case.workload.is_back_end { 3 } else { 2 };
+    let expects_more = amount.as_int().is_some_and(|count| count > budget.pods);
+    if budget.pods < smallest || budget.workloads.len() > 1 || budget.covers_untested || expects_more {
         let text = "Add a pod if the app supports that. Otherwise allow one eviction (maxUnavailable: 1), which may cost a \
                     short outage in each drain. Keep the budget only if an operator is to move these pods by hand.";
         return Some(finding.with_decision(text, Vec::new()));

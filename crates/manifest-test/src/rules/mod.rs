@@ -35,6 +35,7 @@ const RULES: &[fn(&Case<'_>) -> Option<Finding>] = &[
     unexplained::never_works,
     services::selector,
     services::target_port,
+    services::undeclared_port_name,
     probes::readiness,
     probes::startup,
     probes::deep_liveness,
@@ -158,8 +159,9 @@ impl Case<'_> {
         self.model.kubernetes_minor.is_none_or(|own| own >= minor)
     }
 
-    /// Whether one of its claims can be mounted on only one node, as far as the manifests say.
-    fn has_exclusive_claim(&self) -> bool {
-        self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))
+    /// Whether one of its volumes can be mounted on only one node, as far as the manifests say.
+    fn has_exclusive_volume(&self) -> bool {
+        self.workload.has_inline_disk()
+            || self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))
     }
 }

@@ -124,7 +124,7 @@ const CHOICES: [&[&str]; 18] = [
 
 /// The rules that can propose a fix, each with the endings of the fields whose values it may change.
 const EDITS: [(Rule, &[&str]); 13] = [
-    (Rule::Selector, &["/selector/app", "/selector/stage"]),
+    (Rule::Selector, &["/selector/app"]),
     (Rule::TargetPort, &["/targetPort"]),
     (Rule::Readiness, &[]),
     (Rule::Startup, &[]),

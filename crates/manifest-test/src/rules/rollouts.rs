@@ -42,7 +42,7 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
         && !case.model.quota_namespaces.contains(&workload.object.namespace)
         && limits.is_none_or(|limits| limits.max_surge > 0);
     let value = match is_recreate {
-        _ if case.has_exclusive_claim() => None,
+        _ if case.has_exclusive_volume() => None,
         true => may_surge.then(|| "RollingUpdate".into()),
         false if may_surge => Some(serde_json::Value::from(0)),
         false => (workload.replicas > 1).then(|| 1.into()),
@@ -52,7 +52,7 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
             let trade_off = "the old and the new version run side by side for a while, and must be compatible";
             finding.with_fix(vec![case.set(pointer, value)], GAP, Some(trade_off))
         }
-        None => finding.advice_if(case.has_exclusive_claim()).with_decision(
+        None => finding.advice_if(case.has_exclusive_volume()).with_decision(
             "Avoiding the outage needs an old and a new pod side by side. Check that its volumes, host ports, anti-affinity, \
              maxSurge and quota allow that before you change the strategy.",
             Vec::new(),

@@ -1,7 +1,7 @@
 //! Services that do not reach the pods that they are meant for.
 
 use squall_api::core::v1::{ContainerPort, ServicePort};
-use squall_api::labels::Selector;
+use squall_api::labels::Labels;
 
 use super::Case;
 use crate::change::{Change, escape};
@@ -28,47 +28,48 @@ pub fn selector(case: &Case<'_>) -> Option<Finding> {
     let finding = case
         .finding_in(document, Rule::Selector, "/spec/selector", message, Vec::new())
         .caused_by(&service.object.name);
-    let mut corrected = service.spec.selector.clone();
-    corrected.retain(|key, value| labels.get(key) == Some(value));
-    corrected.extend(workload.selector.match_labels.clone());
-    let mut others = case
-        .model
-        .workloads
-        .iter()
-        .filter(|other| other.title != workload.title && other.object.namespace == workload.object.namespace);
-    if corrected.is_empty()
-        || others.any(|other| Selector::from_map(&corrected).matches(&other.template.metadata.labels))
-    {
-        return Some(
-            finding.with_decision("Give the pods a label that no others have, and select them by it.", Vec::new()),
-        );
+    let corrected: Option<Labels> =
+        service.spec.selector.keys().map(|key| Some((key.clone(), labels.get(key)?.clone()))).collect();
+    // A label that is missing or quite different may be set at run time, or belong to pods that come later.
+    match corrected.filter(|corrected| {
+        edit_distance(service, workload) == Some(1) && !case.model.selects_others(corrected, workload)
+    }) {
+        Some(corrected) => {
+            let pointer = format!("/spec/selector/{}", escape(key));
+            let change = Change::Set { document, pointer, value: corrected.get(key)?.as_str().into() };
+            Some(finding.with_fix(vec![change], Symptom::Unreachable, None))
+        }
+        None => {
+            let text = "Add the label to the pod template, or change the selector. Make sure that it then selects no other pods, \
+                        such as those of Jobs.";
+            Some(
+                Finding { assumption: Some("nothing adds the label at run time"), ..finding }
+                    .with_decision(text, Vec::new()),
+            )
+        }
     }
-    let pointer = |key: &str| format!("/spec/selector/{}", escape(key));
-    let changed = corrected.iter().filter(|(key, value)| service.spec.selector.get(*key) != Some(value));
-    let changed =
-        changed.map(|(key, value)| Change::Set { document, pointer: pointer(key), value: value.as_str().into() });
-    let removed = service.spec.selector.keys().filter(|key| !corrected.contains_key(*key));
-    let changes = changed.chain(removed.map(|key| Change::Remove { document, pointer: pointer(key) })).collect();
-    Some(finding.with_fix(changes, Symptom::Unreachable, None))
+}
+
+/// Returns by how many typos the values of a selector differ from a workload's labels; `None` if a label is missing.
+fn edit_distance(service: &Service, workload: &Workload) -> Option<usize> {
+    let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
+    let distances = service.spec.selector.iter().map(|(key, value)| {
+        // `web-1` and `web-2` are different apps.
+        let label = workload.template.metadata.labels.get(key).filter(|label| digits(label) == digits(value))?;
+        Some(strsim::damerau_levenshtein(label, value))
+    });
+    distances.sum()
 }
 
 /// Whether a Service is named after a workload, or its selector is one typo away from the workload's labels.
 fn is_meant_for(service: &Service, workload: &Workload) -> bool {
     let stem =
         |name: &str| KIND_SUFFIXES.iter().find_map(|suffix| name.strip_suffix(suffix)).unwrap_or(name).to_owned();
-    let labels = &workload.template.metadata.labels;
-    let distance = |(key, value): (&String, &String)| {
-        // `web-1` and `web-2` are different apps.
-        let has_same_digits =
-            |label: &&String| label.chars().filter(char::is_ascii_digit).eq(value.chars().filter(char::is_ascii_digit));
-        labels.get(key).filter(has_same_digits).map(|label| strsim::damerau_levenshtein(label, value))
-    };
     let has_typo = || {
         let declares = |port: &ServicePort| {
             workload.resolve_port(&port.target_port).is_some_and(|number| workload.owner_of_port(number).is_some())
         };
-        service.spec.selector.iter().map(distance).sum::<Option<usize>>() == Some(1)
-            && service.spec.ports.iter().any(declares)
+        edit_distance(service, workload) == Some(1) && service.spec.ports.iter().any(declares)
     };
     service.object.namespace == workload.object.namespace
         && (stem(&service.object.name) == stem(&workload.object.name) || has_typo())
@@ -115,6 +116,37 @@ pub fn target_port(case: &Case<'_>) -> Option<Finding> {
     let finding =
         Finding { assumption: Some("the app listens only on the ports that it declares"), ..finding(message) };
     Some(finding.advice_if(!serves_users(workload, port)).with_decision(text, change(port)))
+}
+
+/// Another port of a Service points to a name that none of its pods declares, so that port has no endpoints.
+pub fn undeclared_port_name(case: &Case<'_>) -> Option<Finding> {
+    let entry = case.workload.entry.as_ref();
+    let services = case.workload.services.iter().map(|index| (*index, &case.model.services[*index]));
+    // The first workload behind a Service reports for all of them.
+    let mut own =
+        services.filter(|(_, service)| service.workloads.first() == Some(&case.index) && !service.selects_untested);
+    own.find_map(|(service_index, service)| {
+        let is_entry =
+            |port_index| entry.is_some_and(|entry| entry.service == service_index && entry.port_index == port_index);
+        let is_dangling = |port: &ServicePort| {
+            service.workloads.iter().all(|index| case.model.workloads[*index].resolve_port(&port.target_port).is_none())
+        };
+        let (index, port) =
+            service.spec.ports.iter().enumerate().find(|(index, port)| !is_entry(*index) && is_dangling(port))?;
+        let message =
+            format!("port {} has no endpoints: no selected container has a port named {}", port.port, port.target_port);
+        let finding = case.finding_in(
+            service.object.document,
+            Rule::TargetPort,
+            &format!("/spec/ports/{index}/targetPort"),
+            message,
+            Vec::new(),
+        );
+        // Charts often keep the port of a feature that is switched off.
+        let may_be_unused = entry.is_some() || is_operational_port(&port.name);
+        let finding = finding.caused_by(format!("{}:{}", service.object.name, port.port)).advice_if(may_be_unused);
+        Some(finding.with_decision("Correct the name, or remove the port if nothing uses it.", Vec::new()))
+    })
 }
 
 /// Returns the only declared port that may be for users and that no Service points to.

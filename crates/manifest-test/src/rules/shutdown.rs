@@ -102,13 +102,19 @@ pub fn grace_period(case: &Case<'_>) -> Option<Finding> {
     };
     let grace = case.workload.grace_seconds().unsigned_abs();
     let needed = u64::from(ENDPOINT_PROPAGATION_SECONDS);
-    if !case.hands_over() || grace >= needed || time.as_secs() < needed {
-        return None;
-    }
-    let checks = case.showing(EARLY_END, &CHECKS)?;
     let pointer = format!("{POD}/terminationGracePeriodSeconds");
     let message =
         format!("pods are killed after {grace} s, before their preStop hook of {} s has finished", time.as_secs());
+    if grace >= needed && time.as_secs() > grace {
+        let text = "No new request is lost, but the app gets only 2 s to shut down. Shorten the hook, or raise the grace period.";
+        return Some(
+            case.finding(Rule::GracePeriod, &pointer, message, Vec::new())
+                .advice_if(true)
+                .with_decision(text, Vec::new()),
+        );
+    }
+    let is_cut_short = case.hands_over() && grace < needed && time.as_secs() >= needed;
+    let checks = case.showing(EARLY_END, &CHECKS).filter(|_| is_cut_short)?;
     let change =
         case.set(&pointer, time.as_secs().saturating_add(DEFAULT_GRACE_SECONDS).min(i32::MAX.unsigned_abs().into()));
     Some(case.finding(Rule::GracePeriod, &pointer, message, checks).with_fix(

@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::finding::{Remedy, Severity};
-use crate::fixtures::{DATABASE, GOOD, edited, model, worst_behaviors, yaml};
+use crate::fixtures::{DATABASE, GOOD, edited, model, target, worst_behaviors, yaml};
+use crate::model::Context;
 use crate::verification;
 
 const HOOK: &str = "{sleep: {seconds: 5}}";
@@ -18,6 +19,9 @@ const AUTOSCALER: &str = "{apiVersion: autoscaling/v2, kind: HorizontalPodAutosc
 const WEBHOOK: &str = "{apiVersion: admissionregistration.k8s.io/v1, kind: MutatingWebhookConfiguration, metadata: {name: a}, \
     webhooks: [{name: a.example.com, sideEffects: None, admissionReviewVersions: [v1], clientConfig: {url: 'https://a'}, \
     rules: [{apiGroups: [''], apiVersions: [v1], operations: [CREATE], resources: [pods]}]}]}";
+const SCALED_OBJECT: &str = "{apiVersion: keda.sh/v1alpha1, kind: ScaledObject, spec: {scaleTargetRef: {name: web}}}";
+const ROLLOUT: &str =
+    "{apiVersion: argoproj.io/v1alpha1, kind: Rollout, spec: {template: {metadata: {labels: {app: web}}}}}";
 const CLAIM: &str = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {name: data}, \
     spec: {accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}}";
 const VOLUME: [&str; 2] =
@@ -78,6 +82,22 @@ fn each_mistake_is_found_by_its_rule_and_by_no_other() {
             &[["replicas: 3", "strategy: {rollingUpdate: {maxUnavailable: 1}}"], ["shop/web:1", "grafana/grafana"]],
             "strategy error fix",
         ),
+        (&[[HOOK, "{exec: {command: [sleep, '60']}}"]], "grace-period advice decision"),
+        (&[["selector: {app: web}, ports", "selector: {app: web, role: master}, ports"]], "selector error decision"),
+        (
+            &[["targetPort: 8080}", "name: a, targetPort: 8080}, {name: b, port: 81, targetPort: grcp}"]],
+            "target-port advice decision",
+        ),
+        (&[["{maxUnavailable: 1", "{minAvailable: 4"]], "blocking-budget error decision"),
+        (
+            &[
+                ["kind: Deployment", "kind: StatefulSet"],
+                ["replicas: 3", "replicas: 2"],
+                ["{maxUnavailable: 1", "{minAvailable: 2"],
+            ],
+            "blocking-budget error decision",
+        ),
+        (&[["replicas: 3", "paused: false"], ["+", SCALED_OBJECT]], "replicas advice decision"),
         (&[ONE_POD], "replicas error fix"),
         (&[NO_BUDGET], "budget error fix"),
         (&[["{maxUnavailable: 1", "{minAvailable: 80%"]], "blocking-budget error fix"),
@@ -133,6 +153,8 @@ fn working_manifests_have_no_finding() {
             "1, selector: {matchLabels: {app: web}}",
             "1, selector: {matchExpressions: [{key: app, operator: In, values: [web]}]}",
         ]],
+        // The budget also counts pods that are not tested.
+        &[["{maxUnavailable: 1", "{minAvailable: 4"], ["+", ROLLOUT]],
         // Singletons never get a second pod or a rolling update.
         &[recreate, NO_HOOK, NO_BUDGET],
         &[recreate, VOLUME, ["+", CLAIM]],
@@ -158,6 +180,19 @@ fn a_new_budget_uses_the_selector_a_free_name_and_no_namespace() {
     let job = "{apiVersion: batch/v1, kind: Job, metadata: {name: a}, spec: {template: {metadata: {labels: {app: web}}, \
                spec: {restartPolicy: Never, containers: [{name: a, image: a}]}}}}";
     assert_eq!(summary(&[NO_BUDGET, ["+", job]]), "budget error decision");
+}
+
+#[test]
+fn no_budget_is_added_beside_one_that_cannot_be_read() {
+    let context = Context { kubernetes_minor: Some(24), ..Context::default() };
+    assert!(findings(&Model::new(target(&edited(&[["policy/v1", "policy/v1beta1"]])), &context)).is_empty());
+}
+
+#[test]
+fn one_deployment_for_each_zone_is_neither_alone_nor_in_one_zone() {
+    let pinned = edited(&[ONE_POD, [POD_FIELD, "nodeSelector: {topology.kubernetes.io/zone: a}\n      containers:"]]);
+    let other = pinned.split("---").next().unwrap().replace("{name: web}", "{name: b}").replace("zone: a", "zone: b");
+    assert!(findings(&model(&format!("{pinned}---\n{other}"))).is_empty());
 }
 
 #[test]

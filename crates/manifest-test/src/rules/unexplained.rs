@@ -62,10 +62,17 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let found = open.filter_map(|(check, observation)| {
         // A simulated app with the right hooks and probes loses single requests only when this machine is late.
         let counts = |breaker| breaker == Breaker::Gap || (case.is_real() && breaker != Breaker::Fault);
-        let cause = observation.causes.iter().find(|cause| counts(cause.breaker))?;
+        let cause = observation
+            .causes
+            .iter()
+            .find(|cause| counts(cause.breaker))
+            .filter(|_| case.is_real() || observation.stall.is_none())?;
         let message = format!("{} requests fail in the check {check}: {}", cause.lost, describe_breaker(cause.breaker));
         let finding = case.finding(Rule::LostRequests, "", message, vec![*check]);
-        Some(finding.caused_by(format!("{check}/{:?}", cause.breaker).to_lowercase()))
+        // With peers, the loss may be theirs.
+        Some(
+            finding.advice_if(case.workload.has_peers).caused_by(format!("{check}/{:?}", cause.breaker).to_lowercase()),
+        )
     });
     found.collect()
 }

@@ -15,7 +15,7 @@ use squall_manifest_test::{ASSUMPTIONS, Check};
 
 use super::misuse;
 use crate::failure::Failure;
-use crate::output::{line, line_error, text};
+use crate::output::{line, line_error};
 
 /// The topic that lists what is assumed.
 const ASSUMPTIONS_TOPIC: &str = "assumptions";
@@ -32,7 +32,8 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
         line(check.description());
         for (index, (model, batch)) in batches(models).iter().enumerate() {
             let scenario = Plan::new(model, batch, &[check], Variant::Usual).scenario;
-            text(&format!("{}\n{}", if index == 0 { "" } else { "---" }, scenario.to_yaml()));
+            line(if index == 0 { "" } else { "---" });
+            scenario.to_yaml().lines().for_each(|text| line(&visible(text)));
         }
     }
     Ok(())

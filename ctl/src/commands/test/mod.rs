@@ -172,7 +172,7 @@ fn exit_code(args: &TestArgs, report: &Report) -> u8 {
     };
     match fails {
         true if report.verdict != Verdict::Inconclusive => 1,
-        _ if report.workloads.is_empty() || !report.warnings.is_empty() => INCONCLUSIVE,
+        _ if report.tested() == 0 || !report.warnings.is_empty() => INCONCLUSIVE,
         _ => 0,
     }
 }

@@ -30,8 +30,8 @@ pub fn check_values_files(options: &HelmOptions) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the command that renders a chart.
-pub fn template(chart: &Path, request: &Request) -> Command {
+/// Returns the command that renders a chart as a release.
+pub fn template(chart: &Path, release: &str, request: &Request) -> Command {
     let options = &request.helm;
     let mut command = Command::new("helm");
     command.args(["template", "--include-crds", "--skip-tests", "--namespace", request.default_namespace()]);
@@ -45,7 +45,7 @@ pub fn template(chart: &Path, request: &Request) -> Command {
     for value in &options.set {
         command.args(["--set", value]);
     }
-    command.args(["--", release(options)]).arg(paths::as_argument(chart));
+    command.args(["--", release]).arg(paths::as_argument(chart));
     // The result must not depend on the cluster that the user happens to be connected to.
     command.env("KUBECONFIG", "/nonexistent/kubeconfig");
     for variable in ["HELM_NAMESPACE", "HELM_KUBECONTEXT", "HELM_KUBEAPISERVER", "HELM_DEBUG"] {
@@ -67,7 +67,7 @@ mod tests {
     #[test]
     fn helm_gets_what_an_installation_would_give_it() {
         let helm = HelmOptions { api_versions: vec!["example.com/v1".to_owned()], ..HelmOptions::default() };
-        let command = template(Path::new("-web"), &Request { helm, ..Request::default() });
+        let command = template(Path::new("-web"), "test", &Request { helm, ..Request::default() });
         let words: Vec<_> = command.as_std().get_args().map(|word| word.to_string_lossy()).collect();
         let line = words.join(" ");
         for expected in [

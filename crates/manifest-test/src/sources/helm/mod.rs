@@ -4,6 +4,7 @@ mod command;
 mod failure;
 mod hooks;
 mod origin;
+mod release;
 mod render;
 
 pub use command::check_values_files;

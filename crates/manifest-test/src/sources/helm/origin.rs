@@ -50,7 +50,7 @@ impl Origins {
             let (documents, errors) = manifest::placed_leniently(text);
             let template = self.template(source);
             for (json, _) in documents {
-                let mut document = Document { json, file: template.file.clone(), place: Place::default() };
+                let mut document = Document { json, file: template.file.clone(), ..Document::default() };
                 document.place = template.place_of(&document);
                 target.documents.push(document);
             }

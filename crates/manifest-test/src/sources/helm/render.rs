@@ -6,7 +6,7 @@ use squall_api::manifest;
 use squall_client::files;
 
 use super::origin::Origins;
-use super::{command, failure, hooks};
+use super::{command, failure, hooks, release};
 use crate::sources::program::{self, Outcome, Rendered};
 use crate::sources::request::Request;
 use crate::sources::walk::Entry;
@@ -44,10 +44,14 @@ pub async fn render(chart: Entry, request: &Request) -> anyhow::Result<Rendered>
         ..Target::default()
     };
     let mut origins = Origins::new(chart.path.clone(), definition);
-    Ok(match program::run(command::template(&chart.path, request)).await {
+    Ok(match program::run(command::template(&chart.path, command::release(&request.helm), request)).await {
         Outcome::Succeeded(output) => {
+            let marked = program::run(command::template(&chart.path, release::MARKER, request)).await;
             let read = move || {
                 origins.read(&output, &mut target);
+                if let Outcome::Succeeded(marked) = marked {
+                    release::add_expressions(&mut target.documents, &marked);
+                }
                 hooks::arrange(&mut target.documents);
                 target
             };

@@ -104,6 +104,7 @@ impl Kustomization {
                 }
                 this.objects.push(Document {
                     json: json!({"kind": kind, "metadata": {"name": generator["name"]}}),
+                    symbolic: None,
                     file: config.file.clone(),
                     place: template::place_at(config.place.line(&format!("/{field}/{number}"))),
                 });
@@ -134,7 +135,10 @@ impl Kustomization {
             location: Location { file: file.clone(), line: error.line },
             message: error.message,
         }));
-        documents.into_iter().map(|(json, place)| Document { json, file: file.clone(), place }).collect()
+        documents
+            .into_iter()
+            .map(|(json, place)| Document { json, symbolic: None, file: file.clone(), place })
+            .collect()
     }
 }
 

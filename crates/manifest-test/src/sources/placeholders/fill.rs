@@ -48,6 +48,7 @@ impl Assumed {
 pub fn fill(documents: &mut [Document], request: &Request) -> Assumed {
     let mut assumed = Assumed::default();
     for document in documents {
+        let original = document.json.clone();
         assumed.has_encrypted_values |= sops::replace_encrypted_values(document);
         let fields = field::containing(document, "$");
         let replace =
@@ -58,6 +59,7 @@ pub fn fill(documents: &mut [Document], request: &Request) -> Assumed {
                 *field = value;
             }
         }
+        document.symbolic = (original != document.json).then_some(original);
     }
     assumed
 }

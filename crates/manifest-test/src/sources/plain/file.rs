@@ -52,7 +52,7 @@ pub fn read(entry: &Entry, request: &Request) -> Content {
     }
     let (placed, errors) = placeholders::parse_with_placeholders(&text);
     let mut documents: Vec<Document> =
-        placed.into_iter().map(|(json, place)| Document { json, file: file.clone(), place }).collect();
+        placed.into_iter().map(|(json, place)| Document { json, symbolic: None, file: file.clone(), place }).collect();
     if !entry.is_named {
         match classify::classify(&entry.path, &text, &documents, &errors) {
             Class::Manifest => documents.retain(|document| !classify::is_tool_configuration(document)),

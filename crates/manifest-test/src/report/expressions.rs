@@ -1,0 +1,91 @@
+//! Turns the values that Squall substituted back into what the user wrote: `${APP}`, or `{{ .Release.Name }}-web`. A fix that
+//! copied the substituted value would match nothing on the user's cluster.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::change::{Change, unescape};
+use crate::finding::Finding;
+use crate::model::Model;
+use crate::target::Document;
+
+/// The expression behind each substituted value of a document, by the name of its field and the value.
+#[derive(Debug, Default)]
+pub struct Expressions(BTreeMap<[String; 2], Value>);
+
+impl Expressions {
+    /// Returns the expressions of the workload from which the changes of a finding copy their values.
+    pub fn of_finding(model: &Model, finding: &Finding) -> Self {
+        finding
+            .workload
+            .map(|index| Self::of(model.document(model.workloads[index].object.document)))
+            .unwrap_or_default()
+    }
+
+    fn of(document: &Document) -> Self {
+        let mut expressions = Self::default();
+        if let Some(symbolic) = &document.symbolic {
+            for field in ["spec", "metadata"] {
+                expressions.collect(field, &document.json[field], &symbolic[field]);
+            }
+            // The selector decides where a label has the same value as another field of that name.
+            expressions.collect("", &document.json["spec"]["selector"], &symbolic["spec"]["selector"]);
+        }
+        expressions
+    }
+
+    fn collect(&mut self, field: &str, concrete: &Value, symbolic: &Value) {
+        match concrete {
+            Value::Object(fields) => fields.iter().for_each(|(name, value)| self.collect(name, value, &symbolic[name])),
+            Value::Array(items) => {
+                items.iter().enumerate().for_each(|(index, item)| self.collect(field, item, &symbolic[index]));
+            }
+            _ if symbolic.is_string() => {
+                drop(self.0.insert([field.to_owned(), concrete.to_string()], symbolic.clone()));
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns a change with expressions in place of the values that it copied.
+    pub fn restore(&self, change: &Change) -> Change {
+        match change {
+            Change::Add(object) => Change::Add(self.restore_value("", object)),
+            Change::Set { document, pointer, value } => {
+                let field = unescape(pointer.rsplit('/').next().unwrap_or_default());
+                Change::Set { document: *document, pointer: pointer.clone(), value: self.restore_value(&field, value) }
+            }
+            Change::Remove { .. } => change.clone(),
+        }
+    }
+
+    fn restore_value(&self, field: &str, value: &Value) -> Value {
+        match value {
+            Value::Object(fields) => {
+                fields.iter().map(|(name, value)| (name.clone(), self.restore_value(name, value))).collect()
+            }
+            Value::Array(items) => items.iter().map(|item| self.restore_value(field, item)).collect(),
+            // The numbers of a fix are its own, except for a port.
+            Value::Number(_) if field != "port" => value.clone(),
+            _ => self.0.get(&[field.to_owned(), value.to_string()]).unwrap_or(value).clone(),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::fixtures::yaml;
+
+    #[test]
+    fn only_substituted_values_are_restored() {
+        let object = |name: &str, app: &str| {
+            yaml(&format!("{{metadata: {{name: '{name}'}}, spec: {{selector: {{app: '{app}', role: test-runner}}}}}}"))
+        };
+        let symbolic = object("{{ .Release.Name }}-web", "${APP}");
+        let document =
+            Document { json: object("test-web", "app"), symbolic: Some(symbolic.clone()), ..Document::default() };
+        assert_eq!(Expressions::of(&document).restore(&Change::Add(document.json.clone())), Change::Add(symbolic));
+    }
+}
