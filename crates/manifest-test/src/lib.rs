@@ -29,6 +29,7 @@ mod runner;
 mod schedule;
 pub mod sources;
 pub mod target;
+mod timeline;
 mod verification;
 
 pub use baseline::Baseline;

@@ -1,21 +1,19 @@
 //! Reads from the record of a run what happened to each workload in each check.
 
-use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
 
 use serde::Serialize;
-use squall_api::core::v1::Pod;
-use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_lab::scenario::{ALL_NODES, Step};
 use squall_lab::stage::{ProgramLog, Record};
 use squall_referee::evidence::{ArmRecord, Blocker, Breaker, FailedRequest, Obstacle};
-use squall_referee::history::{Fate, History, Subject};
 use squall_referee::verdict::Outcome;
 
 use crate::check::Check;
 use crate::model::{Model, Workload};
-use crate::plan::{Plan, WORKLOAD_ANNOTATION, Window, WorkloadArm, ZONES, has_impossible_request, node_name};
+use crate::plan::{Plan, Window, WorkloadArm, ZONES, has_impossible_request, node_name};
+use crate::timeline::{PodState, Timeline};
 
 /// What some runs have shown about one workload.
 #[derive(Debug, Clone, Default)]
@@ -184,75 +182,6 @@ pub const fn describe_breaker(breaker: Breaker) -> &'static str {
         Breaker::Gap => "the Service has no ready pod for a while",
         Breaker::Fault => "a dead node's pods get requests until it is marked as not ready",
         Breaker::Unknown => "the cause is unknown",
-    }
-}
-
-/// The pods of a workload over time.
-#[derive(Default)]
-struct Timeline {
-    /// The pods that are not terminating, by name, from each moment on.
-    states: Vec<(Duration, BTreeMap<String, PodState>)>,
-    /// When its Deployment reported `ProgressDeadlineExceeded`.
-    deadlines: Vec<Duration>,
-    /// When one of its containers was restarted.
-    restarts: Vec<Duration>,
-}
-
-#[derive(Clone, PartialEq)]
-struct PodState {
-    uid: String,
-    node: String,
-    is_ready: bool,
-    restarts: i32,
-}
-
-impl Timeline {
-    /// Returns the timeline of each workload, by title.
-    fn of_all(history: &History) -> HashMap<&str, Self> {
-        let mut timelines: HashMap<&str, Self> = HashMap::new();
-        for change in &history.changes {
-            match &change.subject {
-                Subject::Pod(pod) => {
-                    let Some(title) = pod.metadata.annotations.get(WORKLOAD_ANNOTATION) else { continue };
-                    timelines.entry(title).or_default().record(pod, change.fate, change.at);
-                }
-                Subject::Deployment(deployment) => {
-                    let Some(title) = deployment.spec.template.metadata.annotations.get(WORKLOAD_ANNOTATION) else {
-                        continue;
-                    };
-                    let is_late = deployment
-                        .status
-                        .conditions
-                        .iter()
-                        .any(|condition| condition.reason == "ProgressDeadlineExceeded");
-                    timelines.entry(title).or_default().deadlines.extend(is_late.then_some(change.at));
-                }
-                _ => {}
-            }
-        }
-        timelines
-    }
-
-    fn record(&mut self, pod: &Pod, fate: Fate, at: Duration) {
-        let mut pods = self.at(Duration::MAX).clone();
-        let before = pods.remove(&pod.metadata.name);
-        if fate != Fate::Removed && is_pod_active(pod) {
-            let restarts = pod.status.container_statuses.iter().map(|container| container.restart_count).sum();
-            self.restarts.extend(before.is_some_and(|before| before.restarts < restarts).then_some(at));
-            let state = PodState {
-                uid: pod.metadata.uid.clone(),
-                node: pod.spec.node_name.clone(),
-                is_ready: is_pod_ready(pod),
-                restarts,
-            };
-            pods.insert(pod.metadata.name.clone(), state);
-        }
-        self.states.push((at, pods));
-    }
-
-    fn at(&self, moment: Duration) -> &BTreeMap<String, PodState> {
-        static NONE: BTreeMap<String, PodState> = BTreeMap::new();
-        self.states.iter().rev().find(|(at, _)| *at <= moment).map_or(&NONE, |(_, pods)| pods)
     }
 }
 

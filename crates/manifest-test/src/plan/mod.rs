@@ -1,12 +1,15 @@
 //! Turns a model and some checks into a [`Scenario`] for the lab.
 //!
 //! The lab does not deploy the user's objects as they are. `pods` replaces each container by a simulated one and removes
-//! what only the user's cluster can provide, `size` shrinks large workloads, and `objects` adds what the manifests take for
-//! granted. `images` describes the versions of each app, `timing` derives timeouts, and `steps` has the steps of each check.
+//! what only the user's cluster can provide, `size` shrinks large workloads, `objects` chooses what to deploy, `references`
+//! adds what the manifests take for granted, and `assumptions` says so.
+//! `images` describes the versions of each app, `timing` derives timeouts, and `steps` has the steps of each check.
 
+mod assumptions;
 mod images;
 mod objects;
 mod pods;
+mod references;
 mod size;
 mod steps;
 #[cfg(test)]
@@ -19,7 +22,7 @@ use std::time::Duration;
 
 use squall_lab::scenario::{Arm, Images, Scenario, Shape};
 
-pub use objects::assumptions;
+pub use assumptions::assumptions;
 pub use pods::{WORKLOAD_ANNOTATION, has_impossible_request};
 pub use size::tested_replicas;
 pub use timing::real_time;

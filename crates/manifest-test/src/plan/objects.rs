@@ -1,15 +1,16 @@
-//! Chooses the objects that the test cluster gets, and adds those that the manifests refer to without defining them.
+//! Chooses the objects that the test cluster gets, and adapts them to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use squall_api::core::v1::Volume;
 use squall_api::manifest;
 use squall_lab::scenario::Rolled;
 
+use super::references::{AUTOMATIC, Reference, References, claim_spec, collect_references, with_keys_if_empty};
 use super::size::{self, tested_replicas};
 use super::{Batch, pods, timing};
-use crate::model::{Budget, Model, Object, PreStop, Service, Workload, items, text};
+use crate::model::{Budget, Model, Object, Service, Workload, items, text};
 
 /// The file with the objects that are in no namespace.
 pub const CLUSTER_FILE: &str = "cluster.yaml";
@@ -22,9 +23,6 @@ const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"]
 /// The kinds that only a real program can notice.
 const PROGRAM_KINDS: [&str; 8] =
     ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
-/// The objects that every namespace gets from its controllers.
-const AUTOMATIC: [[&str; 2]; 3] =
-    [["ConfigMap", "kube-root-ca.crt"], ["Service", "kubernetes"], ["ServiceAccount", "default"]];
 
 /// The manifests for the test cluster.
 pub struct Deployment {
@@ -33,17 +31,6 @@ pub struct Deployment {
     /// The namespaces that have a file.
     pub namespaces: BTreeSet<String>,
 }
-
-/// An object that a pod refers to.
-#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Reference {
-    kind: &'static str,
-    namespace: String,
-    name: String,
-}
-
-/// The objects that pods refer to, each with the keys that they need.
-type References = BTreeMap<Reference, BTreeSet<String>>;
 
 /// Returns the name of the file with the objects of a namespace.
 pub fn namespace_file(namespace: &str) -> String {
@@ -168,19 +155,6 @@ fn defined_custom_resources(model: &Model) -> impl Iterator<Item = Value> {
     })
 }
 
-/// A ConfigMap or Secret without data is a placeholder that a controller or a hook fills.
-fn with_keys_if_empty(object: &Value, keys: &BTreeSet<String>) -> Value {
-    let mut object = object.clone();
-    let has_data = ["data", "stringData", "binaryData"]
-        .iter()
-        .any(|field| object[field].as_object().is_some_and(|data| !data.is_empty()));
-    if !has_data && !keys.is_empty() {
-        let field = if object["kind"] == "Secret" { "stringData" } else { "data" };
-        object[field] = keys.iter().map(|key| (key.clone(), Value::from("assumed"))).collect::<Map<_, _>>().into();
-    }
-    object
-}
-
 fn lab_workload(model: &Model, workload: &Workload) -> Value {
     let mut template = pods::template(model, workload);
     let mut object = workload.object.json.clone();
@@ -212,10 +186,6 @@ fn lab_workload(model: &Model, workload: &Workload) -> Value {
             json!({"maxSurge": scaled(limits.max_surge), "maxUnavailable": scaled(limits.max_unavailable)});
     }
     object
-}
-
-fn claim_spec() -> Value {
-    json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}})
 }
 
 /// Returns a Service without the addresses, node ports and load balancer of the user's cluster.
@@ -250,99 +220,4 @@ fn lab_webhooks(configuration: &Object) -> Value {
         webhook["clientConfig"] = json!({"service": {"namespace": "default", "name": "squall-test-unavailable"}});
     }
     object
-}
-
-fn collect_references(object: &Value, references: &mut References) {
-    fn walk(value: &Value, namespace: &str, references: &mut References) {
-        let fields = value.as_object().into_iter().flatten();
-        for (field, child) in fields.clone().filter(|(_, child)| child["optional"] != true) {
-            let (kind, name) = match field.as_str() {
-                "configMap" | "configMapKeyRef" | "configMapRef" => ("ConfigMap", &child["name"]),
-                "secret" | "secretKeyRef" | "secretRef" => {
-                    ("Secret", child.get("secretName").unwrap_or(&child["name"]))
-                }
-                "persistentVolumeClaim" => ("PersistentVolumeClaim", &child["claimName"]),
-                "serviceAccountName" => ("ServiceAccount", child),
-                _ => continue,
-            };
-            let Some(name) = name.as_str().filter(|name| !name.is_empty()) else { continue };
-            let keys = items(child, "/items").chain([child]).filter_map(|item| item["key"].as_str());
-            let reference = Reference { kind, namespace: namespace.to_owned(), name: name.to_owned() };
-            references.entry(reference).or_default().extend(keys.map(str::to_owned));
-        }
-        fields.map(|(_, child)| child).chain(items(value, "")).for_each(|child| walk(child, namespace, references));
-    }
-    let namespace = manifest::meta(object, "namespace");
-    if !namespace.is_empty() {
-        walk(&object["spec"], namespace, references);
-    }
-}
-
-impl Reference {
-    fn to(object: &Object) -> Self {
-        Self { kind: object.kind_name(), namespace: object.namespace.clone(), name: object.name.clone() }
-    }
-
-    /// Returns an object with nothing but what pods need of it.
-    fn stub(&self, keys: &BTreeSet<String>) -> Value {
-        let mut object = json!({"apiVersion": "v1", "kind": self.kind, "metadata": {"name": self.name, "namespace": self.namespace}});
-        if self.kind == "PersistentVolumeClaim" {
-            object["spec"] = claim_spec();
-        }
-        with_keys_if_empty(&object, keys)
-    }
-}
-
-/// Returns what the test takes for granted about a target, one sentence each.
-#[must_use]
-pub fn assumptions(model: &Model) -> Vec<String> {
-    let mut references = References::new();
-    model.workloads.iter().for_each(|workload| collect_references(&workload.object.json, &mut references));
-    model.objects.iter().for_each(|object| drop(references.remove(&Reference::to(object))));
-    references.retain(|reference, _| !AUTOMATIC.contains(&[reference.kind, &reference.name]));
-    let missing = references.iter().map(|(reference, keys)| {
-        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
-        let with = if keys.is_empty() { String::new() } else { format!(", with {}", keys.join(", ")) };
-        format!("{} {} exists{with}", reference.kind, reference.name)
-    });
-    let of_workloads = model.workloads.iter().flat_map(|workload| {
-        workload_assumptions(workload).into_iter().map(|assumption| format!("{}: {assumption}", workload.title))
-    });
-    model.target.assumptions.iter().cloned().chain(missing).chain(of_workloads).collect()
-}
-
-fn workload_assumptions(workload: &Workload) -> Vec<String> {
-    let pod = workload.pod();
-    let mut assumptions = Vec::new();
-    let tested = tested_replicas(workload);
-    if tested < workload.replicas {
-        assumptions.push(format!(
-            "tested with {tested} of its {} pods, which is what fits the test cluster",
-            workload.replicas
-        ));
-    }
-    let affinity = pod.affinity.as_ref().and_then(|affinity| affinity.node_affinity.as_ref());
-    let mut limits = workload.running_containers().flat_map(|container| container.resources.limits.keys());
-    let needs = [
-        (pod.node_selector.keys().any(|label| label != "kubernetes.io/os"), "the labels of its nodeSelector"),
-        (
-            affinity.is_some_and(|nodes| nodes.required_during_scheduling_ignored_during_execution.is_some()),
-            "its required node affinity",
-        ),
-        (limits.any(|resource| resource.contains('/')), "its extended resources"),
-        (!pod.readiness_gates.is_empty() || !pod.scheduling_gates.is_empty(), "controllers for its gates"),
-    ];
-    let needs: Vec<&str> = needs.into_iter().filter_map(|(applies, what)| applies.then_some(what)).collect();
-    if !needs.is_empty() {
-        assumptions.push(format!("the cluster provides {}", needs.join(" and ")));
-    }
-    if workload.entry.is_some() && workload.program().is_none() {
-        if matches!(PreStop::of(workload.container()), PreStop::Opaque { sleeps } if sleeps.as_secs() < 2) {
-            assumptions.push("its preStop hook, which Squall cannot run, keeps it serving for 5 s".to_owned());
-        }
-        if workload.settings.delays_shutdown && workload.facts.on_sigterm.is_none() {
-            assumptions.push("it keeps serving after SIGTERM, since its settings name a shutdown delay".to_owned());
-        }
-    }
-    assumptions
 }

@@ -15,6 +15,8 @@ use crate::rule::Rule;
 const GAP: Symptom = Symptom::Lost(Breaker::Gap);
 /// The proposed `minReadySeconds`.
 const MIN_READY_SECONDS: i32 = 10;
+/// A readiness probe that succeeds within this many seconds lets almost any crashing version through.
+const QUICK_PROBE_SECONDS: i32 = 5;
 /// Kubernetes' default progress deadline, in seconds.
 const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 /// The shortest progress deadline, in seconds, that leaves room for [`MIN_READY_SECONDS`].
@@ -111,10 +113,13 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let checks = case.showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
     let pointer = "/spec/minReadySeconds";
     let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
-    // Any positive value catches some crashes. That ours comes after eight seconds is no reason to fail.
-    let is_set = workload.min_ready_seconds > 0;
-    let finding = case.finding(Rule::MinReady, pointer, message, checks).advice_if(is_set);
-    let finding = Finding { assumption: is_set.then_some("a broken version crashes after 8 s"), ..finding };
+    // Any positive value catches some crashes, and so does a slow readiness probe. That ours comes after eight seconds is no
+    // reason to fail.
+    let probe = workload.container().readiness_probe.as_deref();
+    let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
+    let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;
+    let finding = case.finding(Rule::MinReady, pointer, message, checks).advice_if(has_some_delay);
+    let finding = Finding { assumption: has_some_delay.then_some("a broken version crashes after 8 s"), ..finding };
     Some(match workload.progress_deadline_seconds.is_some_and(|deadline| deadline < ROOMY_DEADLINE_SECONDS) {
         true => {
             finding.with_decision("Raise minReadySeconds to 10, and progressDeadlineSeconds by as much.", Vec::new())

@@ -73,7 +73,14 @@ fn each_mistake_is_found_by_its_rule_and_by_no_other() {
             "grace-period error fix",
         ),
         (&[[READINESS, "tty: false"], NO_STARTUP], "readiness error fix, startup advice fix"),
-        (&[["minReadySeconds: 10", "minReadySeconds: 0"]], "min-ready error fix"),
+        (&[["minReadySeconds: 10", "minReadySeconds: 0"]], "min-ready advice fix"),
+        (
+            &[
+                ["minReadySeconds: 10", "minReadySeconds: 0"],
+                ["readinessProbe: {", "readinessProbe: {periodSeconds: 2, "],
+            ],
+            "min-ready error fix",
+        ),
         (&[["minReadySeconds: 10", "minReadySeconds: 5"]], "min-ready advice fix"),
         (&[["replicas: 3", "replicas: 3\n  progressDeadlineSeconds: 20"]], "deadline advice fix"),
         (&[["replicas: 3", "replicas: 3\n  strategy: {type: Recreate}"]], "strategy error fix"),

@@ -39,7 +39,7 @@ pub struct ContainerFlags {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProcessImages {
-    /// Isolated where Linux allows it, and else plain
+    /// In namespaces where Linux allows them, and else under Landlock
     #[default]
     Auto,
     /// In namespaces of their own, or not at all

@@ -1,0 +1,81 @@
+//! Follows the pods of each workload through the history of a run.
+
+use std::collections::{BTreeMap, HashMap};
+use std::time::Duration;
+
+use squall_api::core::v1::Pod;
+use squall_api::kinds::{is_pod_active, is_pod_ready};
+use squall_referee::history::{Fate, History, Subject};
+
+use crate::plan::WORKLOAD_ANNOTATION;
+
+/// The pods of a workload over time.
+#[derive(Default)]
+pub struct Timeline {
+    /// The pods that are not terminating, by name, from each moment on.
+    pub states: Vec<(Duration, BTreeMap<String, PodState>)>,
+    /// When its Deployment reported `ProgressDeadlineExceeded`.
+    pub deadlines: Vec<Duration>,
+    /// When one of its containers was restarted.
+    pub restarts: Vec<Duration>,
+}
+
+/// A pod at one moment.
+#[derive(Clone, PartialEq)]
+pub struct PodState {
+    pub uid: String,
+    pub node: String,
+    pub is_ready: bool,
+    restarts: i32,
+}
+
+impl Timeline {
+    /// Returns the timeline of each workload, by title.
+    pub fn of_all(history: &History) -> HashMap<&str, Self> {
+        let mut timelines: HashMap<&str, Self> = HashMap::new();
+        for change in &history.changes {
+            match &change.subject {
+                Subject::Pod(pod) => {
+                    let Some(title) = pod.metadata.annotations.get(WORKLOAD_ANNOTATION) else { continue };
+                    timelines.entry(title).or_default().record(pod, change.fate, change.at);
+                }
+                Subject::Deployment(deployment) => {
+                    let Some(title) = deployment.spec.template.metadata.annotations.get(WORKLOAD_ANNOTATION) else {
+                        continue;
+                    };
+                    let is_late = deployment
+                        .status
+                        .conditions
+                        .iter()
+                        .any(|condition| condition.reason == "ProgressDeadlineExceeded");
+                    timelines.entry(title).or_default().deadlines.extend(is_late.then_some(change.at));
+                }
+                _ => {}
+            }
+        }
+        timelines
+    }
+
+    fn record(&mut self, pod: &Pod, fate: Fate, at: Duration) {
+        let mut pods = self.at(Duration::MAX).clone();
+        let before = pods.remove(&pod.metadata.name);
+        if fate != Fate::Removed && is_pod_active(pod) {
+            let restarts = pod.status.container_statuses.iter().map(|container| container.restart_count).sum();
+            self.restarts.extend(before.is_some_and(|before| before.restarts < restarts).then_some(at));
+            let state = PodState {
+                uid: pod.metadata.uid.clone(),
+                node: pod.spec.node_name.clone(),
+                is_ready: is_pod_ready(pod),
+                restarts,
+            };
+            pods.insert(pod.metadata.name.clone(), state);
+        }
+        self.states.push((at, pods));
+    }
+
+    /// Returns the pods at a moment, by name.
+    pub fn at(&self, moment: Duration) -> &BTreeMap<String, PodState> {
+        static NONE: BTreeMap<String, PodState> = BTreeMap::new();
+        self.states.iter().rev().find(|(at, _)| *at <= moment).map_or(&NONE, |(_, pods)| pods)
+    }
+}
