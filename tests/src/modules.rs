@@ -102,8 +102,8 @@ fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
     }
     for part in code.split("crate::").skip(1) {
         let end = part.find(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter)).unwrap_or(part.len());
-        // `crate::{a, b}` is a use tree, which is read above.
-        if end > 0 {
+        // `crate::{a, b}` and `crate::a::{b, c}` are use trees, which are read above.
+        if end > 0 && !part[end..].starts_with('{') {
             paths.push(format!("crate::{}", &part[..end]));
         }
     }
