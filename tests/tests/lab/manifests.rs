@@ -72,6 +72,16 @@ async fn a_service_that_selects_no_pod_fails_though_no_request_is_lost() {
 }
 
 #[tokio::test]
+async fn a_recreated_workload_is_undone_however_long_its_old_pods_take_to_stop() {
+    let _alone = ALONE.lock().await;
+    let folder = tempfile::tempdir().unwrap();
+    let text = SHOP.split("---").next().unwrap().replace("seconds: 5", "seconds: 20");
+    std::fs::write(folder.path().join("web.yaml"), text).unwrap();
+    let output = Ctl::in_folder(folder.path()).unwrap().run("test web.yaml --only undo").await.unwrap();
+    assert!(output.code == 0 && !output.stdout.contains("WARNING"), "{output:?}");
+}
+
+#[tokio::test]
 async fn mistakes_in_manifests_are_found_and_their_fixes_verified_with_the_flags_and_keys_of_earlier_releases() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().unwrap();

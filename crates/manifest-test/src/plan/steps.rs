@@ -197,23 +197,31 @@ fn of_workload(check: Check, workload: &Workload) -> Vec<Step> {
     let replicas = tested_replicas(workload);
     let timeout = timing::rollout_timeout(workload);
     let roll = ctl(&["set", "image", kind, name, &format!("{}={image}", workload.container().name)]);
-    let undo = ctl(&["rollout", "undo", kind, name]);
+
     let finished = rolled_out(workload, Some(image.clone()));
     let first_pod =
-        Condition::Pods { image: Some(image), labels: [].into(), ready: Some(Count::AtLeast(1)), active: None };
+        Condition::Pods { image: Some(image.clone()), labels: [].into(), ready: Some(Count::AtLeast(1)), active: None };
     let first_pod_timeout = timing::first_pod_timeout(workload);
+    // `Recreate` records the new revision only after the old pods are gone. An earlier undo would fail or skip a revision.
+    let created =
+        Condition::Pods { image: Some(image), labels: [].into(), ready: None, active: Some(Count::AtLeast(1)) };
+    let recorded = (workload.strategy == Strategy::Recreate).then(|| wait(created, first_pod_timeout));
+    let then_undo =
+        |steps: Vec<Step>| steps.into_iter().chain(recorded).chain([ctl(&["rollout", "undo", kind, name])]).collect();
     let mut steps = match check {
         Check::Rollout => {
             vec![roll, Step::Await(Await { condition: finished, within: timeout, optional: true, fail_fast: true })]
         }
         Check::NodeDies if workload.strategy == Strategy::Manual => Vec::new(),
         Check::Failover | Check::NodeDies => vec![roll, wait(finished, timeout)],
-        Check::NeverReady | Check::Errors | Check::NoImage => vec![roll, pause(20), undo],
-        Check::Crash => vec![roll, pause(30), undo],
-        Check::SlowStart => {
-            vec![roll, wait(first_pod, first_pod_timeout + lab_seconds(images::SLOW_START_SECONDS)), pause(30), undo]
-        }
-        Check::Undo => vec![roll, pause(5), undo],
+        Check::NeverReady | Check::Errors | Check::NoImage => then_undo(vec![roll, pause(20)]),
+        Check::Crash => then_undo(vec![roll, pause(30)]),
+        Check::SlowStart => then_undo(vec![
+            roll,
+            wait(first_pod, first_pod_timeout + lab_seconds(images::SLOW_START_SECONDS)),
+            pause(30),
+        ]),
+        Check::Undo => then_undo(vec![roll, pause(5)]),
         Check::Scale => {
             vec![
                 roll,
