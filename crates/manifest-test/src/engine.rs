@@ -81,9 +81,12 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
         if fixes > 0 {
             progress(Progress::Verifying(fixes));
         }
+        // A later attempt repeats whatever an earlier one has left unverified, so only its warnings still apply.
+        let mut warnings = BTreeSet::new();
         for _ in 0..VERIFICATION_ATTEMPTS {
-            verify(&mut outcome.targets, options, &mut runner).await;
+            warnings = verify(&mut outcome.targets, options, &mut runner).await;
         }
+        outcome.warnings.extend(warnings.iter().map(|warning| format!("while verifying fixes: {warning}")));
         Outcome { timelines: runner.timelines.unwrap_or_default(), took: start.elapsed(), ..outcome }
     })
 }
@@ -139,8 +142,8 @@ async fn observe(
     Outcome { targets, warnings, ..Outcome::default() }
 }
 
-/// Repeats the checks of the fixes that are not verified yet, with all fixes applied.
-async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) {
+/// Repeats the checks of the fixes that are not verified yet, with all fixes applied. Returns the warnings of the runs.
+async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut Runner<'_>) -> BTreeSet<String> {
     let is_pending = |finding: &Finding| finding.fix().is_some_and(|fix| !fix.verification.is_verified());
     let fixed: BTreeMap<usize, Model> = (targets.iter().enumerate())
         .filter(|(_, target)| target.findings.iter().any(is_pending))
@@ -182,7 +185,9 @@ async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut R
         }
     }
     let jobs = split(jobs, options.clusters);
-    let behaviors = merge(&jobs, runner.run(&jobs, |_| {}).await);
+    let results = runner.run(&jobs, |_| {}).await;
+    let warnings = results.iter().flat_map(|result| result.warnings.clone()).collect();
+    let behaviors = merge(&jobs, results);
     for (target, model) in &fixed {
         let TargetOutcome { findings, behaviors: before, .. } = &mut targets[*target];
         for finding in findings.iter_mut().filter(|finding| is_pending(finding)) {
@@ -193,6 +198,7 @@ async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut R
             }
         }
     }
+    warnings
 }
 
 /// Splits jobs by their checks until they fill the clusters. A job without checks is dropped.
