@@ -14,9 +14,11 @@ mod baseline;
 mod change;
 mod check;
 mod engine;
+mod escape;
 mod finding;
 #[cfg(test)]
 mod fixtures;
+mod inline_yaml;
 pub mod model;
 mod observation;
 pub mod plan;

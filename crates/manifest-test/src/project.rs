@@ -9,8 +9,8 @@ use serde_json::Value;
 use squall_api::manifest;
 
 use crate::finding::{Finding, Status};
+use crate::inline_yaml::scalar;
 use crate::model::{Facts, Model};
-use crate::report::scalar;
 use crate::repository::Repository;
 use crate::rule::Rule;
 use crate::sources::{Discovery, HelmOptions, Request, discover};
@@ -179,6 +179,16 @@ impl Project {
             all.other_files += found.other_files;
         }
         Ok(all)
+    }
+
+    /// Returns the workload names in the file that no model has. They are probably misspelled.
+    #[must_use]
+    pub fn unknown_workloads(&self, models: &[Model]) -> Vec<&String> {
+        let objects = models.iter().flat_map(|model| &model.objects);
+        let known: BTreeSet<String> =
+            objects.flat_map(|object| [object.name.clone(), format!("{}/{}", object.namespace, object.name)]).collect();
+        let names = self.apps.keys().chain(self.ignore.iter().filter_map(|entry| entry.workload.as_ref()));
+        names.filter(|name| !known.contains(*name)).collect()
     }
 
     fn resolve(&self, path: &Path) -> PathBuf {

@@ -112,6 +112,7 @@ fn a_workload_depends_on_the_services_that_its_settings_name() {
 #[test]
 fn a_problem_has_its_line_and_the_other_objects_are_kept() {
     assert_eq!(problems(&edited(&[["replicas: 3", "replica: 3"]])), ["Rejected k8s.yaml:5"]);
+    assert_eq!(problems(&edited(&[["containerPort: 8080", "containerPort: http"]])), ["Rejected k8s.yaml:15"]);
     assert_eq!(problems(&edited(&[["policy/v1", "policy/v1beta1"]])), ["Rejected k8s.yaml:26"]);
     assert_eq!(
         problems(&edited(&[["tcpSocket: {port: 8080}}", "tcpSocket: {port: http}}"]])),

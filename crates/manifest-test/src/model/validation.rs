@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 use squall_api::decode::{self, FieldValidation};
 use squall_api::field::Errors;
 use squall_api::{Kind, manifest, meta};
@@ -183,8 +183,10 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
         let message = format!("unknown field {:?} has no effect, and strict validation rejects it", rejection.field);
         report(model, index, ProblemKind::IgnoredField, &Rejection { message, ..rejection });
     }
-    let decoded = decode::from_json(kind, json, FieldValidation::Ignore);
-    let mut object = decoded.map_err(|error| Rejection { field: String::new(), message: error.to_string() })?.object;
+    let decoded = decode::from_json(kind, json.clone(), FieldValidation::Ignore);
+    let mut object = decoded
+        .map_err(|error| Rejection { field: undecodable_field(kind, &json), message: error.to_string() })?
+        .object;
     let metadata = object.meta_mut();
     metadata.namespace.clone_from(&namespace);
     if metadata.name.is_empty() && !metadata.generate_name.is_empty() {
@@ -205,6 +207,28 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
     let name = object.meta().name.clone();
     model.objects.push(Object { document: index, kind, namespace, name, json });
     Ok(())
+}
+
+/// Returns the path of the innermost field that cannot be decoded by itself. The decoder's message has no list indexes.
+fn undecodable_field(kind: Kind, json: &Value) -> String {
+    let mut path: Vec<(String, bool)> = Vec::new();
+    let mut current = json;
+    loop {
+        let fields = current.as_object().into_iter().flatten().map(|(name, child)| (name.clone(), child));
+        let mut children =
+            fields.chain(items(current, "").enumerate().map(|(index, child)| (index.to_string(), child)));
+        let is_item = current.is_array();
+        let fails = |(name, child): &(String, &Value)| {
+            let wrap = |inner, name: &str, is_item| if is_item { json!([inner]) } else { json!({name: inner}) };
+            let start = wrap((*child).clone(), name, is_item);
+            let alone = path.iter().rev().fold(start, |inner, (name, is_item)| wrap(inner, name, *is_item));
+            decode::from_json(kind, alone, FieldValidation::Ignore).is_err()
+        };
+        let Some((name, child)) = children.find(fails) else { break };
+        path.push((name, is_item));
+        current = child;
+    }
+    path.into_iter().map(|(name, _)| name).collect::<Vec<_>>().join(".")
 }
 
 fn without_server_fields(json: &Value) -> Value {

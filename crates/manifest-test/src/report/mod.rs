@@ -1,7 +1,6 @@
 //! The result of a test. `build` puts it into words once, as a [`Report`], and each format only lays those words out.
 
 mod build;
-mod escape;
 mod expressions;
 mod fixed;
 mod html;
@@ -16,12 +15,11 @@ mod text;
 
 use serde::Serialize;
 
-pub use escape::visible;
+pub use crate::escape::visible;
 pub use fixed::fixed_manifests;
 pub use html::html;
 pub use junit::junit;
 pub use markdown::markdown;
-pub use patch::scalar;
 pub use sarif::sarif;
 pub use text::text;
 

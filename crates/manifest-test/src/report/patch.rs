@@ -4,8 +4,9 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use super::escape::is_invisible;
 use crate::change::{Change, unescape};
+use crate::escape::visible;
+use crate::inline_yaml::{plain, scalar};
 use crate::target::Target;
 
 /// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
@@ -35,7 +36,7 @@ pub fn yaml(target: &Target, changes: &[Change]) -> String {
     }
     let patches = patches
         .iter()
-        .map(|(index, patch)| format!("# {}\n{}", super::visible(&target.documents[*index].title()), block(patch, 0)));
+        .map(|(index, patch)| format!("# {}\n{}", visible(&target.documents[*index].title()), block(patch, 0)));
     patches.chain(documents).collect::<Vec<_>>().join("---\n")
 }
 
@@ -105,34 +106,6 @@ pub fn one_line(target: &Target, change: &Change) -> String {
     text
 }
 
-/// Returns a value as YAML on one line: `{sleep: {seconds: 5}}`.
-#[must_use]
-pub fn scalar(value: &Value) -> String {
-    match value {
-        Value::Object(fields) => {
-            let fields: Vec<String> =
-                fields.iter().map(|(name, field)| format!("{}: {}", plain(name), scalar(field))).collect();
-            format!("{{{}}}", fields.join(", "))
-        }
-        Value::Array(items) => format!("[{}]", items.iter().map(scalar).collect::<Vec<_>>().join(", ")),
-        Value::String(text) => plain(text),
-        other => other.to_string(),
-    }
-}
-
-/// Returns a string without quotes if YAML reads it back unchanged, and otherwise in double quotes.
-fn plain(text: &str) -> String {
-    let is_word = text.starts_with(|first: char| first.is_ascii_alphabetic() || first == '/')
-        && text.chars().all(|c| c.is_ascii_alphanumeric() || "-_./".contains(c));
-    let is_keyword =
-        ["true", "false", "null", "yes", "no", "on", "off", "y", "n"].contains(&text.to_ascii_lowercase().as_str());
-    if is_word && !is_keyword {
-        return text.to_owned();
-    }
-    let quoted = Value::from(text).to_string().replace("##", "#\\u0023");
-    quoted.chars().map(|c| if is_invisible(c) { format!("\\u{:04x}", u32::from(c)) } else { c.to_string() }).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -161,12 +134,5 @@ mod tests {
         let expected = json!({"spec": {"containers": [container], "list": [{"key": "1"}], "a/b": null}});
         assert_eq!(manifest::parse(&yaml(&target, &changes)).unwrap(), expected);
         assert_eq!(one_line(&target, &changes[0]), "lifecycle: {preStop: {sleep: {seconds: 5}}}");
-    }
-
-    #[test]
-    fn a_value_reads_back_from_its_line() {
-        let value = json!([{"a/b": null}, "no", "8080", "a: b", "", 1.5, true, "\u{1b}\n::x ##[y]\u{9b}"]);
-        assert_eq!(manifest::parse(&scalar(&value)).unwrap(), value);
-        assert_eq!(super::super::visible(&scalar(&value)), scalar(&value));
     }
 }

@@ -7,10 +7,10 @@ use anyhow::{bail, ensure};
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, StreamExt, stream};
 
+use super::entry::Entry;
 use super::program::Rendered;
 use super::request::{Discovery, Request};
-use super::walk::{self, Entry};
-use super::{background, helm, kustomize, plain, workload};
+use super::{background, helm, kustomize, plain, walk, workload};
 use crate::target::{Target, TargetKind};
 
 /// The maximum number of charts and kustomizations in one run.

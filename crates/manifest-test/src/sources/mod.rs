@@ -14,6 +14,7 @@ mod plain;
 
 mod background;
 mod download;
+mod entry;
 mod ignores;
 mod paths;
 mod placeholders;

@@ -8,6 +8,7 @@ use std::rc::Rc;
 use anyhow::{Context, bail, ensure};
 use ignore::gitignore::Gitignore;
 
+use super::entry::Entry;
 use super::ignores::{Exclusions, gitignore_in, ignores_above, is_ignored};
 use super::request::Request;
 use super::{download, helm, kustomize, paths};
@@ -23,17 +24,6 @@ const NEVER_WALKED: [&str; 3] = [".git", ".squall", "node_modules"];
 const CHART_DIRECTORIES: [&str; 6] = ["templates", "charts", "crds", "ci", "files", "tests"];
 /// The path that stands for standard input.
 pub const STDIN: &str = "-";
-
-/// A file or directory.
-#[derive(Debug, Clone)]
-pub struct Entry {
-    /// The normalized path, as the user would write it.
-    pub path: PathBuf,
-    /// The absolute path without symbolic links, which identifies the entry.
-    pub real: PathBuf,
-    /// Whether the user named it, as opposed to a directory above it.
-    pub is_named: bool,
-}
 
 /// The result of a walk.
 #[derive(Debug, Default)]

@@ -24,6 +24,8 @@ use outputs::Outputs;
 /// The number of clusters for each CPU. They mostly wait.
 const CLUSTERS_PER_CPU: usize = 2;
 const MAX_CLUSTERS: usize = 8;
+/// The largest number of workloads in all targets together.
+const MAX_WORKLOADS: usize = 1_000;
 /// The exit code of a test without a verdict.
 const INCONCLUSIVE: u8 = 4;
 
@@ -66,6 +68,18 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
         models.push(Model::new(target, &context));
         // A signal is noticed only between two polls.
         tokio::task::yield_now().await;
+    }
+    let workloads: usize = models.iter().map(|model| model.workloads.len()).sum();
+    if workloads > MAX_WORKLOADS {
+        return Err(misuse(format!(
+            "found {workloads} workloads, and the limit is {MAX_WORKLOADS}: name a subdirectory, or exclude some"
+        )));
+    }
+    for name in project.unknown_workloads(&models).into_iter().filter(|_| request.paths.is_empty()) {
+        line_error(&visible(&format!(
+            "warning: {} names the workload {name}, which no target has",
+            project::FILE_NAME
+        )));
     }
     if args.explain.is_some() || args.export.is_some() {
         explain::report_left_out(&models, &found.skipped);

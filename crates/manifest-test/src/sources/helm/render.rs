@@ -7,9 +7,9 @@ use squall_client::files;
 
 use super::origin::Origins;
 use super::{command, failure, hooks, release};
+use crate::sources::entry::Entry;
 use crate::sources::program::{self, Outcome, Rendered};
 use crate::sources::request::Request;
-use crate::sources::walk::Entry;
 use crate::sources::{background, paths};
 use crate::target::{ReadError, Skipped, Target, TargetKind};
 

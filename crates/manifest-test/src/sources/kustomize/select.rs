@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::file::{Directory, Kustomization};
-use crate::sources::walk::Entry;
+use crate::sources::entry::Entry;
 use crate::sources::{paths, workload};
 use crate::target::Skipped;
 

@@ -6,9 +6,10 @@ use std::path::{Path, PathBuf};
 use squall_client::files;
 
 use super::classify::{self, Class};
+use crate::sources::entry::Entry;
 use crate::sources::placeholders::{self, Assumed};
 use crate::sources::request::Request;
-use crate::sources::walk::{Entry, STDIN};
+use crate::sources::walk::STDIN;
 use crate::sources::{download, paths, template, workload};
 use crate::target::{Document, Location, ReadError, Skipped};
 

@@ -1,0 +1,14 @@
+//! A file or directory that the walk has found.
+
+use std::path::PathBuf;
+
+/// A file or directory.
+#[derive(Debug, Clone)]
+pub struct Entry {
+    /// The normalized path, as the user would write it.
+    pub path: PathBuf,
+    /// The absolute path without symbolic links, which identifies the entry.
+    pub real: PathBuf,
+    /// Whether the user named it, as opposed to a directory above it.
+    pub is_named: bool,
+}
