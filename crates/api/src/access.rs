@@ -1,4 +1,5 @@
-//! The rules of roles: what they permit, and which of them others cover (Kubernetes: `component-helpers/auth/rbac`).
+//! RBAC rules: what a rule permits, and whether one set of rules covers another (Kubernetes:
+//! `component-helpers/auth/rbac`).
 
 use std::collections::{HashMap, HashSet};
 use std::fmt::Write;
@@ -7,26 +8,27 @@ use squall_proto::rbac::v1::PolicyRule;
 
 /// Matches every verb, group, resource or path.
 pub const ALL: &str = "*";
-/// How many single permissions of a role are compared with others: ten times those of the largest roles that there are.
+/// The maximum number of single permissions in a role that is checked for escalation. This is ten times the size of the
+/// largest known roles.
 const MOST: usize = 10_000;
-/// How many comparisons of single permissions with words of rules a request may cost.
+/// The maximum number of comparisons between single permissions and rule entries for one request.
 const WORK: usize = 20_000_000;
 
-/// The object, or the path, that a request is about.
+/// The target of a request: a resource or a non-resource path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Request<'a> {
-    /// An object, a part of one, or a collection.
+    /// An object, a subresource or a collection.
     Resource {
         /// API group; empty for the core group.
         group: &'a str,
         /// Plural name: `deployments`.
         resource: &'a str,
-        /// Part: `scale`; empty for the object itself.
+        /// The subresource, such as `scale`. Empty for the object itself.
         part: &'a str,
         /// Name of the object; empty for collections.
         name: &'a str,
     },
-    /// A path that is no resource.
+    /// A non-resource URL path.
     Path(&'a str),
 }
 
@@ -59,7 +61,8 @@ fn covers_path(pattern: &str, path: &str) -> bool {
     pattern == path || (pattern.ends_with('*') && path.starts_with(pattern.trim_end_matches('*')))
 }
 
-/// Breaks a rule down into rules with one verb on one resource, name or path. `None` if they are too many.
+/// Splits rules into single permissions, each with one verb on one resource, name or path. Returns `None` if there
+/// would be too many.
 #[must_use]
 pub fn break_down(rules: &[PolicyRule]) -> Option<Vec<PolicyRule>> {
     let size = |rule: &PolicyRule| {
@@ -93,8 +96,8 @@ pub fn break_down(rules: &[PolicyRule]) -> Option<Vec<PolicyRule>> {
     Some(single)
 }
 
-/// Returns those of the single permissions that the owner's rules do not cover. `None` if too many are to be compared: each
-/// single permission is compared with each word of the owner's rules.
+/// Returns the single permissions that the owner's rules do not cover. Returns `None` if the check is too expensive: it
+/// compares each permission with each entry of the owner's rules.
 #[must_use]
 pub fn uncovered(owner: &[PolicyRule], single: Vec<PolicyRule>) -> Option<Vec<PolicyRule>> {
     let words = |rule: &PolicyRule| {
@@ -108,7 +111,7 @@ pub fn uncovered(owner: &[PolicyRule], single: Vec<PolicyRule>) -> Option<Vec<Po
     Some(single.into_iter().filter(|wanted| !owner.iter().any(|held| covers(held, wanted))).collect())
 }
 
-/// Whether a rule covers another, which has one verb on one resource, name or path.
+/// Returns whether the rule `held` covers the single permission `wanted`.
 fn covers(held: &PolicyRule, wanted: &PolicyRule) -> bool {
     let has_all = |list: &[String], words: &[String]| {
         list.iter().any(|item| item == ALL) || words.iter().all(|word| list.contains(word))
@@ -128,7 +131,7 @@ fn covers(held: &PolicyRule, wanted: &PolicyRule) -> bool {
         && urls.clone().all(|url| held.non_resource_urls.iter().any(|pattern| covers_path(pattern, url)))
 }
 
-/// Joins single permissions that differ in their verb alone.
+/// Merges single permissions that differ only in their verb.
 #[must_use]
 pub fn compact(single: Vec<PolicyRule>) -> Vec<PolicyRule> {
     let mut joined: Vec<PolicyRule> = Vec::new();
@@ -150,7 +153,7 @@ pub fn compact(single: Vec<PolicyRule>) -> Vec<PolicyRule> {
     joined
 }
 
-/// Writes a rule as Kubernetes does in its errors: `{APIGroups:["apps"], Resources:["deployments"], Verbs:["get"]}`.
+/// Formats a rule as Kubernetes does in errors: `{APIGroups:["apps"], Resources:["deployments"], Verbs:["get"]}`.
 #[must_use]
 pub fn text(rule: &PolicyRule) -> String {
     let parts = [
@@ -241,7 +244,7 @@ mod tests {
             rule("get", "apps", "*/scale", "a", ""),
             rule("get", "", "", "", "/healthz/*"),
         ];
-        assert!(missing(&held, rule("get", "-", "pods", "x", "")).is_empty(), "a name of what is held as a whole");
+        assert!(missing(&held, rule("get", "-", "pods", "x", "")).is_empty(), "a rule without names covers every name");
         assert!(missing(&held, rule("get", "apps", "things/scale", "a", "")).is_empty());
         assert!(missing(&held, rule("get", "", "", "", "/healthz/ping")).is_empty());
         assert_eq!(
@@ -251,7 +254,7 @@ mod tests {
         assert_eq!(
             missing(&held, rule("get", "apps", "things/scale", "", "")),
             ["{APIGroups:[\"apps\"], Resources:[\"things/scale\"], Verbs:[\"get\"]}"],
-            "all names where one is held"
+            "a rule for one name does not cover all names"
         );
         assert_eq!(missing(&held, rule("get", "", "", "", "/x")), ["{NonResourceURLs:[\"/x\"], Verbs:[\"get\"]}"]);
         assert!(missing(&[rule("*", "*", "*", "", "*")], rule("a", "b", "c/d", "e", "/f")).is_empty());
@@ -264,7 +267,7 @@ mod tests {
         assert!(break_down(&[rule(&some, &some, &some, "", "")]).is_none());
         assert!(break_down(&[rule(&many, "", "", "", &many)]).is_none(), "paths too");
         let single = break_down(&[rule(&words(9_000), "-", "pods", "", "")]).unwrap();
-        assert!(uncovered(&[rule("get", "-", "pods", &many, "")], single.clone()).is_none(), "nor with what is held");
+        assert!(uncovered(&[rule("get", "-", "pods", &many, "")], single.clone()).is_none(), "the owner's rules count toward the limit");
         assert_eq!(compact(single)[0].verbs.len(), 9_000);
     }
 }

@@ -1,4 +1,4 @@
-//! Addresses and ranges in objects, with Kubernetes' own messages.
+//! Validates IP addresses and CIDR ranges, with the same messages as Kubernetes.
 
 use std::net::IpAddr;
 
@@ -17,14 +17,13 @@ pub fn validate(text: &str, path: &Path, errors: &mut Errors) -> Option<IpAddr> 
     None
 }
 
-/// Whether it would be an IPv4 address without leading zeros.
+/// Returns whether `text` would be a valid IPv4 address without its leading zeros.
 fn has_leading_zeros(text: &str) -> bool {
     let parts: Vec<Option<u32>> = text.split('.').map(|part| part.parse().ok()).collect();
     parts.len() == 4 && parts.iter().all(|part| part.is_some_and(|part| part < 256))
 }
 
-/// Validates an address that others connect to. Addresses of the machine are allowed, unlike in Kubernetes: pods have
-/// them here.
+/// Validates an endpoint address. Unlike Kubernetes, this allows loopback addresses, because Squall's pods use them.
 pub fn validate_endpoint(text: &str, path: &Path, errors: &mut Errors) {
     let Ok(address) = text.parse::<IpAddr>() else {
         errors.invalid(path, &text, "must be a valid IP address");
@@ -45,11 +44,11 @@ pub fn validate_endpoint(text: &str, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// A range of addresses.
+/// A CIDR range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Range {
     first: IpAddr,
-    /// How many bits all addresses have in common.
+    /// The prefix length in bits.
     length: u32,
 }
 
@@ -63,7 +62,7 @@ impl Range {
         Some(Self { first, length })
     }
 
-    /// Whether the other range is a smaller part of this one.
+    /// Returns whether `other` is a strictly smaller range within this one.
     #[must_use]
     pub fn strictly_contains(&self, other: &Self) -> bool {
         let differ = match (self.first, other.first) {
@@ -75,7 +74,7 @@ impl Range {
     }
 }
 
-/// Validates a range of addresses: `10.0.0.0/8`. Returns whether it is one of IPv6.
+/// Validates a CIDR range such as `10.0.0.0/8`. Returns whether it is IPv6, or `None` if it cannot be parsed.
 pub fn validate_range(text: &str, path: &Path, errors: &mut Errors) -> Option<bool> {
     let Some(Range { first: address, length }) = Range::parse(text) else {
         errors.invalid(path, &text, "must be a valid CIDR value, (e.g. 10.9.8.0/24 or 2001:db8::/64)");

@@ -1,4 +1,4 @@
-//! The rules of annotations.
+//! Validates annotations.
 
 use std::collections::BTreeMap;
 

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::kinds::KeptObject;
 
-/// The drivers whose volumes every node reaches without that (Kubernetes: `attachRequired` of their `CSIDriver`).
+/// The CSI drivers whose volumes need no attachment (Kubernetes: `attachRequired: false` in their `CSIDriver`).
 const SHARED: [&str; 8] = [
     "blob.csi.azure.com",
     "efs.csi.aws.com",
@@ -19,11 +19,11 @@ const SHARED: [&str; 8] = [
 /// Whether the volumes of a provisioner have to be attached.
 #[must_use]
 pub fn attaches(provisioner: &str) -> bool {
-    // The name of a driver has no slash.
+    // CSI driver names contain no slash.
     !provisioner.is_empty() && !provisioner.contains('/') && !SHARED.contains(&provisioner)
 }
 
-/// Returns the name that a persistent volume has in the status of nodes; `None` if it needs not be attached.
+/// Returns the name of a persistent volume in a node's status, or `None` if the volume needs no attachment.
 #[must_use]
 pub fn attached_name(volume: &KeptObject) -> Option<String> {
     let text = |path: &str| volume.at(path).and_then(Value::as_str);
@@ -31,7 +31,7 @@ pub fn attached_name(volume: &KeptObject) -> Option<String> {
     attaches(driver).then(|| name_of(driver, handle))
 }
 
-/// Returns the name that a volume of a driver has in the status of nodes.
+/// Returns the name of a CSI volume in a node's status.
 #[must_use]
 pub fn name_of(driver: &str, handle: &str) -> String {
     format!("kubernetes.io/csi/{driver}^{handle}")

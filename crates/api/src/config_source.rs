@@ -13,11 +13,11 @@ pub struct ConfigSource<'a> {
     pub key: &'a str,
     /// The volume that mounts it; empty for an environment variable.
     pub volume: &'a str,
-    /// The container can start without it.
+    /// Whether the container can start without this source.
     pub is_optional: bool,
 }
 
-/// Returns the sources of a container: first those of its volumes, then those of its environment.
+/// Returns the sources that a container reads: first through its volumes, then through its environment.
 #[must_use]
 pub fn config_sources<'a>(pod: &'a Pod, container: &'a Container) -> Vec<ConfigSource<'a>> {
     let mut sources = through_volumes(pod, container);

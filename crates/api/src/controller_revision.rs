@@ -10,14 +10,15 @@ use crate::kinds::pod_spec::set_spec_defaults;
 
 /// The label of a revision with the hash of its data.
 pub const HASH_LABEL: &str = "controller.kubernetes.io/hash";
-/// The label by which a pod names its revision.
+/// The pod label that identifies the pod's revision.
 pub const REVISION_LABEL: &str = "controller-revision-hash";
 
-/// The characters that Go's encoder escapes, since they mean something in HTML or JavaScript.
+/// The characters that Go's JSON encoder escapes because they are special in HTML or JavaScript.
 const ESCAPED: [(char, &str); 5] =
     [('<', "\\u003c"), ('>', "\\u003e"), ('&', "\\u0026"), ('\u{2028}', "\\u2028"), ('\u{2029}', "\\u2029")];
 
-/// Returns the patch that restores a template, byte for byte as Kubernetes writes it: its hash becomes part of names.
+/// Returns the patch that restores a template. The bytes match Kubernetes exactly, because their hash becomes part of
+/// object names.
 #[must_use]
 pub fn data_of(template: &PodTemplateSpec) -> RawExtension {
     let mut template = match serde_json::to_value(template) {
@@ -37,14 +38,15 @@ pub fn template_of(revision: &ControllerRevision) -> Option<PodTemplateSpec> {
     PodTemplateSpec::deserialize(data.get("spec")?.get("template")?).ok()
 }
 
-/// Whether two revisions restore the same. The server may have written the same data in other bytes.
+/// Returns whether two revisions hold the same data. The server may have serialized the same JSON differently.
 #[must_use]
 pub fn same_data(one: &RawExtension, other: &RawExtension) -> bool {
     let parsed = |data: &RawExtension| serde_json::from_slice::<Value>(&data.raw).ok();
     one.raw == other.raw || parsed(one).is_some_and(|value| Some(value) == parsed(other))
 }
 
-/// Whether a revision restores this template, up to defaults that are younger than the revision.
+/// Returns whether a revision restores this template, ignoring defaults that were introduced after the revision was
+/// written.
 #[must_use]
 pub fn restores(revision: &ControllerRevision, template: &PodTemplateSpec) -> bool {
     template_of(revision).is_some_and(|mut restored| {
@@ -72,7 +74,7 @@ mod tests {
         ControllerRevision { data, ..ControllerRevision::default() }
     }
 
-    /// The StatefulSet and the name of its revision are those of Kubernetes' own test of compatibility with 1.34.
+    /// The StatefulSet and its revision name come from Kubernetes' compatibility test for 1.34.
     #[test]
     fn the_data_and_its_hash_are_those_of_kubernetes() {
         let expected = r#"{"spec":{"template":{"$patch":"replace","metadata":{"annotations":{"test":"value"},"labels":{"app":"foo"}},"spec":{"containers":[{"image":"test","imagePullPolicy":"Always","name":"test","resources":{},"terminationMessagePath":"/dev/termination-log","terminationMessagePolicy":"File"}],"dnsPolicy":"ClusterFirst","restartPolicy":"Always","schedulerName":"default-scheduler","securityContext":{},"terminationGracePeriodSeconds":30}}}}"#;

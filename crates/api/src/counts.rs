@@ -1,4 +1,4 @@
-//! Sums and tallies of numbers from outside: they saturate.
+//! Saturating sums and counts for untrusted numbers.
 
 use std::collections::BTreeMap;
 

@@ -50,7 +50,7 @@ impl FieldValidation {
 pub struct Decoded {
     /// The object, without its unknown fields.
     pub object: Object,
-    /// Remarks for the user: unknown and duplicate fields, such as `unknown field "spec.foo"`.
+    /// Warnings about unknown and duplicate fields, such as `unknown field "spec.foo"`.
     pub warnings: Vec<String>,
 }
 
@@ -61,7 +61,7 @@ pub enum Refusal {
     Mismatch {
         /// The message of Go's JSON decoder.
         text: String,
-        /// The message of Kubernetes' conversion of documents.
+        /// The message of Kubernetes' unstructured converter.
         found_in: String,
     },
     /// Unknown or duplicate fields, which strict validation rejects.
@@ -79,8 +79,8 @@ impl fmt::Display for Refusal {
     }
 }
 
-/// An empty list of owners asks to forget them, which a missing one does not. So does a list with an empty entry, which an
-/// object can have.
+/// Replaces an empty `managedFields` list with a list of one empty entry. Both forms reset the field managers, but a
+/// decoded object cannot distinguish an empty list from a missing list.
 fn keep_empty_owners(json: &mut Value) {
     if let Some(Value::Array(owners)) = json.pointer_mut("/metadata/managedFields")
         && owners.is_empty()
@@ -89,7 +89,7 @@ fn keep_empty_owners(json: &mut Value) {
     }
 }
 
-/// Returns Go's word for a JSON value.
+/// Returns Go's name for the type of a JSON value.
 pub(crate) const fn word_of(json: &Value) -> &'static str {
     match json {
         Value::Null => "null",
@@ -116,12 +116,12 @@ impl Object {
     }
 }
 
-/// The kind that an object must have and, for a custom one, the rules of its version.
+/// The kind that an object must have and, for a custom resource, the definition of its version.
 #[derive(Debug, Clone, Copy)]
 pub struct Expected<'a> {
     /// The kind.
     pub kind: Kind,
-    /// The rules of a custom kind. Without them, all fields are known.
+    /// The version of a custom kind. If it is `None`, no field is treated as unknown.
     pub version: Option<&'a Arc<Version>>,
 }
 
@@ -131,7 +131,7 @@ impl From<Kind> for Expected<'_> {
     }
 }
 
-/// Decodes an object of this kind that was sent as a whole.
+/// Decodes a complete object of the expected kind.
 pub fn from_json<'a>(
     expected: impl Into<Expected<'a>>,
     json: Value,
@@ -140,7 +140,7 @@ pub fn from_json<'a>(
     from_json_with(expected, json, &[], validation)
 }
 
-/// Like [`from_json`], for a text that had several values for the fields in `duplicates`.
+/// Like [`from_json`], for input that contained the duplicate fields in `duplicates`.
 pub fn from_json_with<'a>(
     expected: impl Into<Expected<'a>>,
     json: Value,
@@ -150,7 +150,7 @@ pub fn from_json_with<'a>(
     let expected = expected.into();
     let info = expected.kind.info();
     read_with(expected, json, duplicates, validation).map_err(|refusal| match (&refusal, expected.kind) {
-        // Kubernetes reads these as untyped objects.
+        // Kubernetes decodes custom resources as unstructured objects.
         (Refusal::Strict(_), Kind::Custom(_)) => Error::bad_request(refusal.to_string()),
         _ => Error::bad_request(format!(
             "{} in version {:?} cannot be handled as a {}: {refusal}",
@@ -203,7 +203,7 @@ fn read_with(
     Ok(Decoded { object, warnings })
 }
 
-/// Kubernetes: a null within a list or a map reads as nothing of its type: the empty string, zero, an empty object.
+/// Replaces a null in a list or map with the zero value of its type, as Kubernetes does.
 fn fill(json: &mut Value, field: &'static Field) {
     if !json.is_null() {
         return;
@@ -234,7 +234,7 @@ impl Walk {
         }
     }
 
-    /// Checks the metadata, and removes the fields that the schema of a custom kind does not know.
+    /// Checks the metadata and prunes the fields that are not in the custom kind's schema.
     fn custom_object(&mut self, json: &mut Value, version: Option<&Arc<Version>>) {
         if let Some((metadata, message)) = json.get_mut("metadata").zip(Message::find("meta.v1.ObjectMeta")) {
             self.object(metadata, message, &mut vec!["metadata".to_owned()]);
@@ -255,7 +255,7 @@ impl Walk {
             return self.mismatched(json, message.short_name(), path, &go_type(message.name));
         };
         for (key, value) in fields.iter_mut() {
-            // An object within another one may say its kind too, such as a claim in a StatefulSet.
+            // An embedded object may also have a type, such as a claim template in a StatefulSet.
             if matches!(key.as_str(), "apiVersion" | "kind") && (path.is_empty() || message.is_kind()) {
                 continue;
             }
@@ -268,10 +268,10 @@ impl Walk {
         }
     }
 
-    /// Checks a value with a form of its own, such as a time.
+    /// Checks a value that has a custom JSON form, such as a time.
     fn custom(&mut self, json: &mut Value, message: &'static Message, path: &mut Vec<String>) {
         let json = match (message.name, message.field("items")) {
-            // These are lists of texts.
+            // These types are lists of strings.
             ("meta.v1.Verbs" | "certificates.v1.ExtraValue", Some(items)) => {
                 return self.field(json, items, message, path);
             }
@@ -328,7 +328,7 @@ impl Walk {
                 let problem = match &*json {
                     Value::Null => return,
                     Value::String(text) => from_base64(text).err(),
-                    _ => Some("bytes are a text in base64".to_owned()),
+                    _ => Some("expected a base64 string".to_owned()),
                 };
                 if let Some(problem) = problem {
                     self.mismatch.get_or_insert_with(|| Refusal::Value(format!("{}: {problem}", dotted(path))));

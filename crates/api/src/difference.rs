@@ -7,17 +7,17 @@ use serde_json::Value;
 pub struct Difference {
     /// The field: `spec.template.spec.containers[nodejs].image`.
     pub path: String,
-    /// Its value before; `None` if it was not there.
+    /// The old value, or `None` if the field was added.
     pub before: Option<Value>,
-    /// Its value after; `None` if it is gone.
+    /// The new value, or `None` if the field was removed.
     pub after: Option<Value>,
 }
 
-/// The fields that tell the elements of a list apart, in the order in which they are tried.
+/// The fields that can identify the elements of a list, in order of preference.
 const NAMES: [&str; 5] = ["name", "type", "uid", "ip", "containerPort"];
 
-/// Returns the fields in which two values differ, in the order of their names. Elements of a list that have names are compared
-/// by them, other lists as a whole.
+/// Returns the fields in which two values differ, sorted by name. List elements with a key field are matched by that
+/// key. Other lists are compared as a whole.
 #[must_use]
 pub fn differences(before: &Value, after: &Value) -> Vec<Difference> {
     let mut found = Vec::new();
@@ -56,7 +56,7 @@ fn compare(found: &mut Vec<Difference>, path: &str, before: Option<&Value>, afte
     }
 }
 
-/// Returns the field that names every element of both lists, each once.
+/// Returns a field that is present in every element and unique within each list.
 fn naming(before: &[Value], after: &[Value]) -> Option<&'static str> {
     let is_naming = |name: &&str| {
         [before, after].into_iter().all(|list| {
@@ -110,6 +110,6 @@ mod tests {
         ];
         assert_eq!(told(before, after), expected);
         let twice = json!([{"name": "a", "v": 1}, {"name": "a", "v": 2}]);
-        assert_eq!(told(twice, json!([])).len(), 1, "names that occur twice name nothing");
+        assert_eq!(told(twice, json!([])).len(), 1, "a field with duplicate values is not a key");
     }
 }

@@ -1,7 +1,7 @@
-//! Disruption budgets: how many of its pods a budget lets go, and what an eviction takes from it. Pure.
+//! Pure `PodDisruptionBudget` logic: how many disruptions a budget allows, and how an eviction changes it.
 //!
-//! The disruption controller keeps the status of a budget (Kubernetes: `trySync`), and an eviction goes by that status
-//! (`checkAndDecrement`).
+//! The disruption controller maintains the status of a budget (Kubernetes: `trySync`), and evictions are checked
+//! against that status (`checkAndDecrement`).
 
 use std::collections::{BTreeMap, HashSet};
 use std::time::Duration;
@@ -21,14 +21,14 @@ use crate::{Error, Kind, Object};
 
 const ALLOWED: &str = "DisruptionAllowed";
 const SYNC_FAILED: &str = "SyncFailed";
-/// How long a pod that somebody announced to disrupt counts as gone while it is not (Kubernetes: `DeletionTimeout`).
+/// How long a pod in `disruptedPods` counts as disrupted while it has not been deleted (Kubernetes: `DeletionTimeout`).
 const ANNOUNCED: Duration = Duration::from_secs(2 * 60);
-/// How many pods may be announced before the controller has to catch up (Kubernetes: `MaxDisruptedPodSize`).
+/// The maximum size of `disruptedPods`. Further evictions wait for the controller (Kubernetes: `MaxDisruptedPodSize`).
 const MOST_ANNOUNCED: usize = 2_000;
-/// When a client should ask again that came before the controller.
+/// The retry delay for an eviction that arrives before the controller has processed the budget.
 const SOON: i32 = 10;
 
-/// The numbers of a disruption budget.
+/// The computed counts of a `PodDisruptionBudget`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Budget {
     /// How many pods should exist.
@@ -37,13 +37,13 @@ pub struct Budget {
     pub healthy: i32,
     /// How many must stay healthy.
     pub desired: i32,
-    /// The pods that somebody announced to disrupt, and when. They do not count as healthy.
+    /// The pods whose eviction was approved, with the time of approval. They do not count as healthy.
     pub disrupted: BTreeMap<String, Time>,
 }
 
 impl Budget {
-    /// Returns how many pods may be evicted. Kubernetes: none if none is expected, so that the first pods are safe until
-    /// they are counted.
+    /// Returns how many pods may be evicted. As in Kubernetes, this is 0 if no pods are expected, which protects the
+    /// first pods until they are counted.
     #[must_use]
     pub fn allowed(&self) -> i32 {
         if self.expected > 0 { self.healthy.saturating_sub(self.desired).max(0) } else { 0 }
@@ -65,14 +65,14 @@ impl Budget {
         status
     }
 
-    /// Returns the time until an announced pod counts again, unless it goes; `None` if none is announced.
+    /// Returns the time until the first entry of `disrupted` expires, or `None` if there are no entries.
     #[must_use]
     pub fn recount_after(&self, now: Timestamp) -> Option<Duration> {
         self.disrupted.values().map(|time| left(ANNOUNCED, time.timestamp(), now)).min()
     }
 }
 
-/// Sets the condition that follows from the number of allowed disruptions.
+/// Sets the `DisruptionAllowed` condition from the number of allowed disruptions.
 fn set_allowed(status: &mut PodDisruptionBudgetStatus, now: Timestamp) {
     let is_allowed = status.disruptions_allowed > 0;
     let (value, reason) = if is_allowed { ("True", "SufficientPods") } else { ("False", "InsufficientPods") };
@@ -96,7 +96,8 @@ fn set_condition(status: &mut PodDisruptionBudgetStatus, value: &str, reason: &s
     }
 }
 
-/// Returns the status of a budget that could not be computed: it allows nothing, and says why.
+/// Returns the status of a budget that could not be computed: no disruptions are allowed, and a condition gives the
+/// reason.
 #[must_use]
 pub fn failed(budget: &PodDisruptionBudget, why: String, now: Timestamp) -> PodDisruptionBudgetStatus {
     let mut status = PodDisruptionBudgetStatus { disruptions_allowed: 0, ..budget.status.clone() };
@@ -104,7 +105,7 @@ pub fn failed(budget: &PodDisruptionBudget, why: String, now: Timestamp) -> PodD
     status
 }
 
-/// Whether the budget covers a pod: it is in the budget's namespace and selected. An empty selector selects all pods.
+/// Returns whether the budget selects a pod in its namespace. An empty selector selects all pods.
 #[must_use]
 pub fn is_for(budget: &PodDisruptionBudget, pod: &Pod) -> bool {
     budget.metadata.namespace == pod.metadata.namespace
@@ -112,37 +113,38 @@ pub fn is_for(budget: &PodDisruptionBudget, pod: &Pod) -> bool {
             .is_some_and(|selector| selector.matches(&pod.metadata.labels))
 }
 
-/// Whether the budget depends on how many pods their controllers want. Otherwise, the pods that exist are expected.
+/// Returns whether the budget depends on the desired replicas of the pods' controllers. Otherwise the number of
+/// existing pods is the expected count.
 #[must_use]
 pub fn is_relative(budget: &PodDisruptionBudget) -> bool {
     let spec = &budget.spec;
     spec.max_unavailable.is_some() || spec.min_available.as_ref().is_some_and(|min| min.as_int().is_none())
 }
 
-/// The scale of a controller of pods.
+/// The scale of a workload controller.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Scale {
-    /// The uid of the object that has the scale.
+    /// The UID of the scaled object.
     pub uid: String,
-    /// How many pods it wants.
+    /// The desired number of replicas.
     pub replicas: i32,
 }
 
-/// The number of pods that their controllers want.
+/// The total desired replicas of the controllers of a set of pods.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Wanted {
-    /// The sum of their scales.
+    /// The sum of the controllers' scales.
     pub pods: i32,
-    /// Whether some of the pods have no controller. They do not count.
+    /// Whether some pods have no controller. Such pods are not counted.
     pub has_unmanaged: bool,
 }
 
-/// Adds up the scales of the pods' controllers. `find` returns the scale that decides about a controller's pods; `None` if
-/// that controller is gone.
+/// Sums the scales of the pods' controllers. `find` returns the scale that applies to a controller's pods, or `None` if
+/// the controller no longer exists.
 ///
 /// # Errors
 ///
-/// Fails with a message for people if a controller has no scale or is gone.
+/// Fails with a user-facing message if a controller has no scale or no longer exists.
 pub fn wanted<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     mut find: impl FnMut(&str, &OwnerReference) -> Result<Option<Scale>, String>,
@@ -162,8 +164,8 @@ pub fn wanted<'a>(
     Ok(Wanted { pods: total(scales.into_values()), has_unmanaged })
 }
 
-/// Returns the object whose scale decides about the pods of a controller. For a ReplicaSet that a Deployment controls, it is
-/// the Deployment, because that has several ReplicaSets during a rollout.
+/// Returns the object whose scale applies to a controller's pods. For a ReplicaSet that a Deployment controls, this is
+/// the Deployment, because a Deployment has several ReplicaSets during a rollout.
 pub fn scaled(
     namespace: &str,
     owner: &OwnerReference,
@@ -175,7 +177,8 @@ pub fn scaled(
     Some(above.and_then(|above| find(namespace, above)).unwrap_or(found))
 }
 
-/// Returns how many pods the controllers of these pods want, as far as they can be found. [`wanted`] says what is missing.
+/// Returns the total desired replicas of the pods' controllers, counting missing controllers as 0. Use
+/// [`expected_scale`] to get an error instead.
 pub fn expected<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     find: impl Fn(&str, &OwnerReference) -> Option<Object>,
@@ -188,8 +191,8 @@ pub fn expected<'a>(
     wanted(pods, scale).map_or(0, |wanted| wanted.pods)
 }
 
-/// Computes the budget for its pods. `expected` is the number of pods that their controllers want; it counts if the budget
-/// [`is_relative`].
+/// Computes the budget for its pods. `expected` is the total desired replicas of their controllers, and is used only if
+/// the budget [`is_relative`].
 #[must_use]
 pub fn budget<'a>(
     budget: &PodDisruptionBudget,
@@ -219,7 +222,7 @@ pub fn budget<'a>(
     Budget { expected, healthy: number(healthy), desired: desired.max(0), disrupted }
 }
 
-/// When somebody announced to disrupt the pod, in the budget's status; `None` if nobody did, or too long ago.
+/// Returns the pod's time in `status.disruptedPods`, or `None` if the pod is not listed or the entry has expired.
 fn announced(budget: &PodDisruptionBudget, pod: &Pod, now: Timestamp) -> Option<Time> {
     let time = budget.status.disrupted_pods.get(&pod.metadata.name)?;
     Some(*time).filter(|time| !left(ANNOUNCED, time.timestamp(), now).is_zero())
@@ -237,11 +240,11 @@ fn amount(amount: &IntOrString, of: i32) -> i32 {
     }
 }
 
-/// Returns the status of a budget that lets one of its pods go; `None` if that takes nothing from it.
+/// Returns the budget's status after evicting `pod`, or `None` if the eviction does not consume the budget.
 ///
 /// # Errors
 ///
-/// Fails if the budget does not allow it now.
+/// Fails if the budget does not currently allow the eviction.
 pub fn evict(
     budget: &PodDisruptionBudget,
     pod: &Pod,
@@ -249,7 +252,8 @@ pub fn evict(
 ) -> Result<Option<PodDisruptionBudgetStatus>, Error> {
     let (name, status) = (&budget.metadata.name, &budget.status);
     if !is_pod_ready(pod) {
-        // An unhealthy pod may go while enough others are healthy, or always if the budget says so.
+        // An unhealthy pod may be evicted while enough other pods are healthy, or always under the `AlwaysAllow`
+        // policy.
         let always = budget.spec.unhealthy_pod_eviction_policy.as_deref() == Some("AlwaysAllow");
         if always || (status.desired_healthy > 0 && status.current_healthy >= status.desired_healthy) {
             return Ok(None);
@@ -279,7 +283,7 @@ pub fn evict(
     Ok(Some(charged))
 }
 
-/// Says why a budget allows nothing.
+/// Returns the reason that a budget allows no disruptions.
 fn refusal(name: &str, status: &PodDisruptionBudgetStatus) -> String {
     let (desired, healthy) = (status.desired_healthy, status.current_healthy);
     let said = status.conditions.iter().find(|condition| condition.r#type == ALLOWED);

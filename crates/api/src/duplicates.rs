@@ -1,5 +1,5 @@
-//! Parses JSON with duplicate keys: the last value wins, and the duplicates are reported. The time is linear: a path is
-//! written out only for a duplicate, and only for the first ones.
+//! Parses JSON with duplicate keys: the last value wins, and the duplicates are reported. Parsing takes linear time,
+//! because paths are formatted only for the first few duplicates.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -25,7 +25,7 @@ struct Cursor<'a> {
     found: &'a RefCell<Vec<String>>,
 }
 
-/// A step of a path, and the steps before it.
+/// A field path, as a linked list from the last segment to the root.
 enum Place<'a> {
     Root,
     Field(&'a Place<'a>, &'a str),
@@ -139,7 +139,7 @@ mod tests {
         assert!(from_slice(deep.as_bytes()).unwrap_err().to_string().contains("recursion limit"));
     }
 
-    /// A long key at each level, and many duplicates below: with a path for each, this took gigabytes.
+    /// With a long key at each level, formatting a path for every duplicate would take gigabytes.
     #[test]
     fn many_duplicates_below_long_keys_are_cheap() {
         let (key, depth, count) = ("k".repeat(4_000), 100, 20_000);

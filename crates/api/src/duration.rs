@@ -1,5 +1,4 @@
-//! Durations as users write and read them: `300ms`, `1m30s`. Fields in this form use `#[serde(with =
-//! "squall_api::duration")]`.
+//! Go-style durations such as `300ms` and `1m30s`. Fields in this format use `#[serde(with = "squall_api::duration")]`.
 
 use std::time::Duration;
 
@@ -15,10 +14,10 @@ const UNITS: [(&str, u64); 6] = [
     ("h", 3_600_000_000_000),
 ];
 
-/// Go: the longest duration, some 292 years.
+/// The longest duration in Go, about 292 years.
 const LONGEST: u64 = i64::MAX.unsigned_abs();
 
-/// Parses Go's form: a sum of numbers with units. A bare `0` is allowed.
+/// Parses a Go duration: a sequence of numbers with units. A bare `0` is allowed.
 pub fn parse(text: &str) -> Result<Duration, String> {
     let invalid = || format!("invalid duration {text:?}; write it like 300ms, 1.5s or 1m30s");
     if text == "0" {
@@ -38,7 +37,7 @@ pub fn parse(text: &str) -> Result<Duration, String> {
     if text.is_empty() || sum > LONGEST { Err(invalid()) } else { Ok(Duration::from_nanos(sum)) }
 }
 
-/// Returns a number of units of this length, exact for whole units.
+/// Converts a decimal number of units to nanoseconds. The result is exact for whole numbers.
 fn nanoseconds(number: &str, unit: u64) -> Option<u64> {
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     if (whole.is_empty() && fraction.is_empty()) || fraction.contains('.') {
@@ -66,13 +65,13 @@ pub fn format(duration: Duration) -> String {
     }
 }
 
-/// Deserializes the form of [`parse`].
+/// Deserializes a duration with [`parse`].
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Duration, D::Error> {
     let text = String::deserialize(deserializer)?;
     parse(&text).map_err(de::Error::custom)
 }
 
-/// Serializes to the form of [`format`].
+/// Serializes a duration with [`format`].
 pub fn serialize<S: Serializer>(duration: &Duration, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&format(*duration))
 }

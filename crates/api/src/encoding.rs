@@ -1,16 +1,16 @@
-//! The text of a file that people have saved: UTF-8, or UTF-16 with its mark, as Windows writes it. kubectl reads the
-//! same. Of other bytes it makes question marks; here they are refused, with their line and their likely encoding.
+//! Decodes text files: UTF-8, or UTF-16 with a byte order mark (BOM) as Windows writes it. kubectl accepts the same
+//! encodings, but replaces invalid bytes. Squall rejects them and reports the line and the likely encoding.
 
-/// Begins a text in UTF-16 of this order, little end first.
+/// The BOM of little-endian UTF-16.
 const LITTLE: &[u8] = &[0xff, 0xfe];
-/// Begins a text in UTF-16 of the other order.
+/// The BOM of big-endian UTF-16.
 const BIG: &[u8] = &[0xfe, 0xff];
-/// May begin a text in UTF-8, and says nothing then.
+/// The optional BOM of UTF-8, which is ignored.
 const MARK: char = '\u{feff}';
-/// The end of every refusal.
+/// The hint at the end of every error.
 const REMEDY: &str = "save the file as UTF-8";
 
-/// Decodes the bytes of a file. The error says what they are instead of text, and what to do.
+/// Decodes the bytes of a file. The error names the likely encoding and suggests a fix.
 pub fn text(bytes: Vec<u8>) -> Result<String, String> {
     if let Some(rest) = bytes.strip_prefix(LITTLE) {
         return utf16(rest, u16::from_le_bytes);
@@ -19,7 +19,7 @@ pub fn text(bytes: Vec<u8>) -> Result<String, String> {
         return utf16(rest, u16::from_be_bytes);
     }
     if let [0, 1..=u8::MAX, ..] | [1..=u8::MAX, 0, ..] = bytes.as_slice() {
-        return Err(format!("it is probably UTF-16 without its mark: {REMEDY}"));
+        return Err(format!("the file is probably UTF-16 without a byte order mark: {REMEDY}"));
     }
     let text = String::from_utf8(bytes).map_err(|error| {
         let valid = error.utf8_error().valid_up_to();
@@ -33,22 +33,22 @@ fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<String, String> {
     let text: Result<String, _> = char::decode_utf16(pairs.iter().map(|pair| unit(*pair))).collect();
     match text {
         Ok(text) if rest.is_empty() => Ok(text),
-        _ => Err(format!("it has the mark of UTF-16, and is damaged: {REMEDY}")),
+        _ => Err(format!("the file has a UTF-16 byte order mark but is not valid UTF-16: {REMEDY}")),
     }
 }
 
-/// Describes the first byte that is no UTF-8.
+/// Describes the first byte that is not valid UTF-8.
 fn refusal(bytes: &[u8], valid: usize) -> String {
     let (before, after) = bytes.split_at_checked(valid).unwrap_or((bytes, &[]));
     let line = before.iter().filter(|byte| **byte == b'\n').count().saturating_add(1);
     let byte = after.first().copied().unwrap_or_default();
-    format!("line {line} has the byte 0x{byte:02x}, which is no UTF-8 but probably {}: {REMEDY}", likely(after))
+    format!("line {line} has the byte 0x{byte:02x}, which is not UTF-8 but probably {}: {REMEDY}", likely(after))
 }
 
-/// Names the encoding that a text probably has. In western languages letters with accents stand alone or in pairs, and
-/// other scripts have whole words beyond ASCII.
+/// Guesses the encoding of non-UTF-8 text. In Western languages, accented letters occur alone or in pairs, while other
+/// scripts have whole words of non-ASCII bytes.
 fn likely(bytes: &[u8]) -> &'static str {
-    /// The bytes that Windows-1252 does not have.
+    /// The bytes that are undefined in Windows-1252.
     const UNDEFINED: [u8; 5] = [0x81, 0x8d, 0x8f, 0x90, 0x9d];
     let is_western = |run: &[u8]| run.len() <= 2 && !run.iter().any(|byte| UNDEFINED.contains(byte));
     if bytes.split(u8::is_ascii).all(is_western) {
@@ -83,16 +83,16 @@ mod tests {
     #[test]
     fn what_is_no_text_is_refused_with_its_line_and_its_likely_name() {
         for (bytes, expected) in [
-            (&b"a: 1\nb: caf\xe9\n"[..], "line 2 has the byte 0xe9, which is no UTF-8 but probably Windows-1252:"),
-            (b"it\x92s \x93so\x94", "line 1 has the byte 0x92, which is no UTF-8 but probably Windows-1252:"),
+            (&b"a: 1\nb: caf\xe9\n"[..], "line 2 has the byte 0xe9, which is not UTF-8 but probably Windows-1252:"),
+            (b"it\x92s \x93so\x94", "line 1 has the byte 0x92, which is not UTF-8 but probably Windows-1252:"),
             (
                 b"\n\na: \xc4\xed\xba\xf1\xbe\xc6",
-                "line 3 has the byte 0xc4, which is no UTF-8 but probably the code page",
+                "line 3 has the byte 0xc4, which is not UTF-8 but probably the code page",
             ),
-            (b"a\0:\0 \x001\0", "it is probably UTF-16 without its mark"),
-            (b"\0a\0:\0 \x001", "it is probably UTF-16 without its mark"),
-            (b"\xff\xfea\0:", "it has the mark of UTF-16, and is damaged"),
-            (b"\xff\xfe\0\xd8a\0", "it has the mark of UTF-16, and is damaged"),
+            (b"a\0:\0 \x001\0", "the file is probably UTF-16 without a byte order mark"),
+            (b"\0a\0:\0 \x001", "the file is probably UTF-16 without a byte order mark"),
+            (b"\xff\xfea\0:", "the file has a UTF-16 byte order mark but is not valid UTF-16"),
+            (b"\xff\xfe\0\xd8a\0", "the file has a UTF-16 byte order mark but is not valid UTF-16"),
         ] {
             let problem = text(bytes.to_vec()).unwrap_err();
             assert!(problem.starts_with(expected) && problem.ends_with(REMEDY), "{problem}");

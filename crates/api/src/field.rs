@@ -11,7 +11,7 @@ use squall_proto::resource::Quantity;
 use crate::names::Rule;
 use crate::quantity::{self, Milli};
 
-/// A place in an object: `spec.template.spec.containers[0].name`.
+/// A field path: `spec.template.spec.containers[0].name`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Path(String);
 
@@ -25,7 +25,7 @@ impl Path {
     /// A field of the object at this path.
     #[must_use]
     pub fn child(&self, name: &str) -> Self {
-        // Valid objects have paths too, which nobody reads: they are joined, and not formatted.
+        // Paths are also built for valid objects, so use concatenation, which is cheaper than `format!`.
         if self.0.is_empty() { Self::new(name) } else { Self([&self.0, ".", name].concat()) }
     }
 
@@ -48,7 +48,7 @@ impl Display for Path {
     }
 }
 
-/// The kinds of field errors, with Kubernetes' reasons and words.
+/// The types of field errors, with Kubernetes' reasons and messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Problem {
     /// A value is missing.
@@ -57,7 +57,7 @@ pub enum Problem {
     Invalid,
     /// A value is of the wrong type.
     TypeInvalid,
-    /// A value is not an allowed one.
+    /// A value is not among the supported values.
     NotSupported,
     /// The field may not be set here.
     Forbidden,
@@ -67,7 +67,7 @@ pub enum Problem {
     TooLong,
     /// A list has more elements than allowed.
     TooMany,
-    /// A reference leads nowhere.
+    /// A referenced value does not exist.
     NotFound,
     /// The value cannot be checked.
     Internal,
@@ -130,8 +130,8 @@ impl Display for FieldError {
     }
 }
 
-/// The maximum number of errors kept. Otherwise an object with many thousand bad labels would cause an answer larger
-/// than itself.
+/// The maximum number of errors kept. Without a limit, an object with thousands of invalid labels would cause a
+/// response larger than the object.
 const MAX_ERRORS: usize = 256;
 
 /// The validation errors of an object, in the order in which they were found.
@@ -160,7 +160,7 @@ impl Errors {
         self.push(path, Problem::Invalid, self.shown(value), detail);
     }
 
-    /// Like [`Errors::invalid`], for a value that is text already.
+    /// Like [`Errors::invalid`], for a value that is already formatted.
     pub fn invalid_text(&mut self, path: &Path, value: String, detail: &str) {
         self.push(path, Problem::Invalid, Some(value), detail);
     }
@@ -170,25 +170,25 @@ impl Errors {
         self.push(path, Problem::TypeInvalid, self.shown(value), detail);
     }
 
-    /// Reports a value that is not an allowed one.
+    /// Reports a value that is not among the supported values.
     pub fn not_supported(&mut self, path: &Path, value: &impl Serialize, allowed: &[&str]) {
         self.not_supported_text(path, self.shown(value).unwrap_or_default(), allowed);
     }
 
-    /// Like [`Errors::not_supported`], for a value that is text already.
+    /// Like [`Errors::not_supported`], for a value that is already formatted.
     pub fn not_supported_text(&mut self, path: &Path, value: String, allowed: &[&str]) {
         let quoted: Vec<String> = allowed.iter().map(|value| format!("{value:?}")).collect();
         self.push(path, Problem::NotSupported, Some(value), &format!("supported values: {}", quoted.join(", ")));
     }
 
-    /// Reports a value that is not one of these.
+    /// Reports `value` if it is not in `allowed`.
     pub fn one_of(&mut self, path: &Path, value: &str, allowed: &[&str]) {
         if !allowed.contains(&value) {
             self.not_supported(path, &value, allowed);
         }
     }
 
-    /// Reports a missing value, or one that is not one of these.
+    /// Reports `value` if it is empty or not in `allowed`.
     pub fn required_one_of(&mut self, path: &Path, value: &str, allowed: &[&str]) {
         if value.is_empty() {
             self.required(path, "");
@@ -197,14 +197,14 @@ impl Errors {
         }
     }
 
-    /// Reports each problem of a name.
+    /// Reports each way in which `name` violates `rule`.
     pub fn named(&mut self, path: &Path, name: &str, rule: Rule) {
         for problem in rule(name) {
             self.invalid(path, &name, &problem);
         }
     }
 
-    /// Reports a reference that leads nowhere.
+    /// Reports a reference to something that does not exist.
     pub fn not_found(&mut self, path: &Path, value: &str) {
         self.not_found_because(path, value, "");
     }
@@ -236,7 +236,7 @@ impl Errors {
         }
     }
 
-    /// Reports a quantity that is none, or negative.
+    /// Reports a quantity that is malformed or negative.
     pub fn quantity(&mut self, path: &Path, amount: &Quantity) {
         match quantity::parse(amount) {
             None => self.invalid(path, &amount.string, quantity::SYNTAX),
@@ -245,19 +245,19 @@ impl Errors {
         }
     }
 
-    /// Adds the errors of a part.
+    /// Appends the errors of `other`.
     pub fn append(&mut self, other: Self) {
         for error in other.0 {
             self.keep(error);
         }
     }
 
-    /// Reports a list or an object that is invalid, without showing it.
+    /// Reports an invalid list or object without including its value.
     pub fn invalid_whole(&mut self, path: &Path, detail: &str) {
         self.push(path, Problem::Invalid, None, detail);
     }
 
-    /// Like [`Errors::invalid_whole`], for one that occurs twice.
+    /// Reports a duplicate list or object without including its value.
     pub fn duplicate_whole(&mut self, path: &Path) {
         self.push(path, Problem::Duplicate, None, "");
     }
@@ -267,7 +267,8 @@ impl Errors {
         self.push(path, Problem::Internal, None, detail);
     }
 
-    /// Whether a value has so wrong a form that rules about it make no sense (Kubernetes: `hasBlockingErr`).
+    /// Returns whether any error is severe enough that validation rules should be skipped (Kubernetes:
+    /// `hasBlockingErr`).
     #[must_use]
     pub fn are_blocking(&self) -> bool {
         self.0.iter().any(|error| {
@@ -288,7 +289,7 @@ impl Errors {
         self.push(path, Problem::Duplicate, self.shown(value), "");
     }
 
-    /// Like [`Errors::duplicate`], for a value that is text already.
+    /// Like [`Errors::duplicate`], for a value that is already formatted.
     pub fn duplicate_text(&mut self, path: &Path, value: String) {
         self.push(path, Problem::Duplicate, Some(value), "");
     }
@@ -310,7 +311,7 @@ impl Errors {
         }
     }
 
-    /// Formats a value for an error, if there is room for one: the value may be long, and the errors many.
+    /// Formats a value for an error, unless the error list is full. Formatting many large values is expensive.
     fn shown(&self, value: &impl Serialize) -> Option<String> {
         (!self.is_full()).then(|| json(value))
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::kinds::Object;
 
-/// Maximum number of different terms: each object is compared with all of them.
+/// The maximum number of distinct terms, because each object is compared with all of them.
 const MAX_TERMS: usize = 64;
 
 /// A conjunction of equalities on fields.
@@ -42,7 +42,7 @@ impl FieldSelector {
         self.0.insert(Term { field: field.to_owned(), value: value.to_owned(), equal: true });
     }
 
-    /// Whether it matches everything.
+    /// Returns whether the selector matches every object.
     #[must_use]
     pub fn is_everything(&self) -> bool {
         self.0.is_empty()
@@ -66,7 +66,7 @@ impl FieldSelector {
         self.0.iter().map(|term| term.field.as_str()).filter(move |field| last.replace(*field) != Some(*field))
     }
 
-    /// Whether this value of a field meets the selector's terms for that field.
+    /// Returns whether `value` satisfies the selector's terms for `field`.
     #[must_use]
     pub fn holds(&self, field: &str, value: &str) -> bool {
         self.0.iter().filter(|term| term.field == field).all(|term| term.holds(value))

@@ -1,4 +1,4 @@
-//! The rules of finalizers.
+//! Validates finalizers.
 
 use crate::field::{Errors, Path};
 use crate::names;
@@ -11,9 +11,9 @@ const FOREGROUND: &str = "foregroundDeletion";
 /// Which names the finalizers of a kind may have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Names {
-    /// Those of Kubernetes, and those with a group.
+    /// Only Kubernetes' standard finalizers and fully qualified names.
     Known,
-    /// All.
+    /// Any valid name.
     Any,
 }
 
@@ -33,7 +33,7 @@ pub fn validate(names: Names, finalizers: &[String], path: &Path, errors: &mut E
     }
 }
 
-/// Validates a finalizer. A name that is none is reported at `path`, one that nobody has at `place`.
+/// Validates a finalizer. A malformed name is reported at `path`, and an unknown unqualified name at `item_path`.
 pub fn validate_one(finalizer: &str, path: &Path, place: &Path, errors: &mut Errors) {
     let is_name = validate_name(finalizer, path, errors);
     if is_name && !finalizer.contains('/') && !STANDARD_FINALIZERS.contains(&finalizer) {

@@ -1,4 +1,4 @@
-//! Occurrences to report as events: what a plan says of an object. A recorder makes events of them.
+//! Events as planners produce them. An event recorder turns these records into `Event` objects.
 
 use crate::kinds::OneKind;
 use crate::metav1::v1::ObjectMeta;
@@ -7,22 +7,22 @@ use crate::{KindInfo, Object};
 /// The type of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum EventType {
-    /// Everything is as it should be.
+    /// Normal operation.
     Normal,
     /// A problem that may need attention.
     Warning,
 }
 
-/// An occurrence to report as an event.
+/// An event to be recorded for an object.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub struct Happening {
     /// The object that the event is about.
     pub object: ObjectId,
-    /// Normal, or a problem.
+    /// The event's type.
     pub event_type: EventType,
     /// The reason, in one word: `ScalingReplicaSet`.
     pub reason: &'static str,
-    /// A sentence for people.
+    /// A human-readable message.
     pub message: String,
 }
 
@@ -37,7 +37,7 @@ pub struct ObjectId {
     pub namespace: String,
     /// The name.
     pub name: String,
-    /// The uid, which tells apart objects of one name.
+    /// The UID, which distinguishes objects with the same name.
     pub uid: String,
     /// The part of the object: `spec.containers{nodejs}`, or empty.
     pub field_path: String,

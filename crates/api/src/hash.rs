@@ -1,10 +1,10 @@
 //! The hashes in the names of ReplicaSets and ControllerRevisions.
 //!
-//! The pod-template-hash is FNV-1a over a dump of the template as Go prints it.
+//! The `pod-template-hash` is FNV-1a over a dump of the template as Go prints it.
 //!
-//! The layout is pinned to that of Kubernetes 1.18, which produced the hashes in the chapter (`kubia-59d857b444`). Any
-//! layout would do, as long as it never changes: controllers find a ReplicaSet by comparing templates, not hashes.
-//! Parts of a template that the pinned layout does not describe are dumped as JSON.
+//! The layout is pinned to Kubernetes 1.18, which produced the hashes in the Deployments chapter of *Kubernetes in
+//! Action* (`kubia-59d857b444`). Any layout works as long as it never changes, because controllers find a ReplicaSet by
+//! comparing templates, not hashes. Parts of a template that the pinned layout does not describe are dumped as JSON.
 
 use std::collections::BTreeMap;
 use std::fmt::Display;
@@ -35,7 +35,7 @@ pub fn pod_template_hash(template: &PodTemplateSpec, collisions: Option<i32>) ->
     encoded(bytes.iter().fold(FNV_OFFSET, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(FNV_PRIME)))
 }
 
-/// Returns the hash of a ControllerRevision's data, which is part of its name. Kubernetes takes FNV-1 here, not FNV-1a.
+/// Returns the hash of a ControllerRevision's data, which is part of its name. Kubernetes uses FNV-1 here, not FNV-1a.
 #[must_use]
 pub fn data_hash(data: &[u8], collisions: i32) -> String {
     let count = collisions.to_string().into_bytes();
@@ -63,7 +63,7 @@ impl Fields {
         self.add(name, "string", value)
     }
 
-    /// Adds a pointer: its type has a star, its value does not.
+    /// Adds a pointer field. Its type is printed with a `*`, and its value is printed dereferenced.
     fn pointer<T>(self, name: &str, kind: &str, value: Option<&T>, show: impl Fn(&T) -> String) -> Self {
         let value = value.map_or_else(|| "<nil>".to_owned(), show);
         self.add(name, &format!("*{kind}"), value)
@@ -327,7 +327,7 @@ mod tests {
         template
     }
 
-    /// The ReplicaSets of the chapter, as Kubernetes 1.18 named them.
+    /// The ReplicaSet names that Kubernetes 1.18 produced for the examples in *Kubernetes in Action*.
     #[test]
     fn the_hashes_are_those_of_the_chapter() {
         for (image, name, ready, hash) in [

@@ -1,6 +1,7 @@
-//! Paths into JSON, as kubectl and printer columns write them: `.metadata.name`, `.a\.b`, `.list[?(@.type=="Ready")].status`.
+//! JSONPath in the notation of kubectl and printer columns: `.metadata.name`, `.a\.b`,
+//! `.list[?(@.type=="Ready")].status`.
 //!
-//! The paths themselves are RFC 9535's; only the notation is translated.
+//! Paths are translated to RFC 9535 syntax and evaluated with its semantics.
 
 use serde_json::Value;
 use serde_json_path::JsonPath;
@@ -46,8 +47,9 @@ impl Path {
     }
 }
 
-/// Whether looking for a path takes linear time, and reading it too: names, indexes, few wildcards, and one filter without
-/// others in it. A library may read what nests time and again, and lists of indexes multiply what is found.
+/// Returns whether a path can be parsed and evaluated in linear time. Such a path has only names, indexes, few
+/// wildcards and at most one unnested filter. Nested expressions may be parsed repeatedly, and index lists multiply the
+/// results.
 #[must_use]
 pub fn is_simple(text: &str) -> bool {
     let (mut depth, mut filters, mut parentheses) = (0usize, 0usize, 0usize);
@@ -116,7 +118,7 @@ fn standard_filter(filter: &str) -> Result<String, String> {
     Ok(out + rest)
 }
 
-/// Splits a text after its leading name, in which `\.` stands for a dot.
+/// Splits the leading name off `text`. In the name, `\.` stands for a dot.
 fn name(text: &str) -> (String, &str) {
     let mut name = String::new();
     let mut characters = text.char_indices();
@@ -134,7 +136,7 @@ fn quoted(name: &str) -> String {
     format!("'{}'", name.replace('\\', "\\\\").replace('\'', "\\'"))
 }
 
-/// The position at which the leading bracket is closed.
+/// Returns the position of the bracket that closes the leading bracket.
 fn closing(text: &str) -> Option<usize> {
     let (mut depth, mut quote) = (0usize, None);
     for (at, character) in text.char_indices() {

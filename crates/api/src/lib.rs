@@ -1,9 +1,9 @@
-//! The objects of the API: kinds, defaults, validation, selectors, patches, errors and table columns.
+//! The API objects: kinds, defaults, validation, selectors, patches, errors and table columns.
 //!
-//! No I/O, no async, no clock: times and random sources are arguments. The server and `ctl` share this crate, so that
-//! both apply the same rules.
+//! This crate has no I/O, async code or clock: times and random sources are arguments. The server and `ctl` share it,
+//! so that both apply the same rules.
 
-// This crate reads numbers from outside. Tests may count on their own.
+// This crate reads untrusted numbers, so unchecked arithmetic is allowed only in tests.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod access;

@@ -1,4 +1,4 @@
-//! The permissions and the identity of the user, as an apiserver sees them.
+//! Queries for the user's permissions and identity.
 
 use squall_api::timing::later;
 use squall_proto::apiextensions::v1::CustomResourceDefinition;
@@ -16,12 +16,12 @@ use crate::retry::retried;
 use crate::status::api_error;
 use crate::transport::{no_answer, unreachable};
 
-/// The answer to a permission check.
+/// The result of a permission check.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Review {
     /// Whether the action is allowed.
     pub allowed: bool,
-    /// The role that allows it.
+    /// The role that allows the action.
     pub reason: String,
 }
 
@@ -41,13 +41,13 @@ impl Client {
         self.review(ReviewRequest { verb: verb.to_owned(), resource: Some(resource), path: String::new() }).await
     }
 
-    /// Checks whether the user may perform a verb on a path that is no resource.
+    /// Checks whether the user may perform a verb on a non-resource URL path.
     pub async fn can_i_at(&self, verb: &str, path: &str) -> Result<Review, Error> {
         self.review(ReviewRequest { verb: verb.to_owned(), resource: None, path: path.to_owned() }).await
     }
 
-    /// Returns the definitions of the kinds that users have defined: the one of this name; or all, without their schemas,
-    /// if the name is empty.
+    /// Returns the `CustomResourceDefinition` called `name`. If `name` is empty, returns all definitions without their
+    /// schemas.
     pub async fn kinds(&self, name: &str) -> Result<Vec<CustomResourceDefinition>, Error> {
         let request = KindsRequest { name: name.to_owned() };
         let reply = self
@@ -94,7 +94,7 @@ impl Client {
         retried(later(Instant::now(), self.deadline()), || self.ask_each(&ask)).await
     }
 
-    /// Tries one apiserver after the other until one answers.
+    /// Tries each apiserver in turn until one responds.
     async fn ask_each<A, F>(&self, ask: &impl Fn(AccessClient<Wire>) -> F) -> Result<A, Error>
     where
         F: Future<Output = Result<Response<A>, Status>>,

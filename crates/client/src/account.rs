@@ -1,4 +1,4 @@
-//! Acting as a service account.
+//! Service account tokens and credentials.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::kubeconfig::ClusterEntry;
 use crate::resource::ResourceRef;
 
 impl Client {
-    /// Issues a token of a service account, which lasts this long.
+    /// Requests a service account token that is valid for `lifetime`.
     pub async fn token(&self, namespace: &str, account: &str, lifetime: Duration) -> Result<String, Error> {
         let request = json!({
             "apiVersion": "authentication.k8s.io/v1",
@@ -31,7 +31,7 @@ impl Client {
 }
 
 impl ClusterEntry {
-    /// Returns the entry of a service account in the same cluster, with its token.
+    /// Returns an entry for the same cluster that authenticates as a service account with `token`.
     #[must_use]
     pub fn of_account(&self, namespace: &str, account: &str, token: String) -> Self {
         Self {

@@ -16,11 +16,12 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::transport::{no_answer, unreachable};
 
-/// The timeout for each chunk of a snapshot. The first one arrives when the whole snapshot is on the apiserver's disk.
+/// The timeout for each chunk of a snapshot. The first chunk arrives only after the apiserver has written the whole
+/// snapshot to its disk.
 const PIECE: Duration = Duration::from_secs(120);
-/// The timeout for asking an apiserver whether it leads.
+/// The timeout for checking whether an apiserver is the leader.
 const LOOK: Duration = Duration::from_secs(2);
-/// The pause before all apiservers are asked again.
+/// The delay between two rounds of attempts over all apiservers.
 const PAUSE: Duration = Duration::from_millis(100);
 
 impl Client {
@@ -35,7 +36,7 @@ impl Client {
         answer.map(Response::into_inner).map_err(|status| unreachable(&[endpoint.to_owned()], &status))
     }
 
-    /// Returns the metrics of one apiserver, in the text format of OpenMetrics.
+    /// Returns the metrics of one apiserver in the OpenMetrics text format.
     pub async fn metrics(&self, endpoint: &str) -> Result<String, Error> {
         let channel = self.channel(endpoint)?;
         let mut admin = AdminClient::new(channel);
@@ -50,7 +51,7 @@ impl Client {
         found.map(|(_, channel)| channel).ok_or_else(missing)
     }
 
-    /// Adds a running apiserver to the Raft group. Returns when it has caught up and votes.
+    /// Adds a running apiserver to the Raft group. Returns when the new member has caught up and is a voter.
     pub async fn add_member(&self, id: u64, address: &str) -> Result<(), Error> {
         let request = AddMemberRequest { id, address: address.to_owned() };
         self.ask_leader(|mut admin| {
@@ -75,7 +76,7 @@ impl Client {
         let mut last = no_answer();
         while Instant::now() < deadline {
             for (_, channel) in self.channels() {
-                // A frozen apiserver must not use up the time that the leader needs.
+                // A short timeout keeps a frozen apiserver from using up the whole deadline.
                 if !matches!(tokio::time::timeout(LOOK, leads(&channel)).await, Ok(true)) {
                     continue;
                 }
@@ -93,8 +94,10 @@ impl Client {
         Err(unreachable(&self.endpoints(), &last))
     }
 
-    /// Writes a snapshot with every write acknowledged before the call and returns its length in bytes. If an apiserver
-    /// does not start to answer, the next is tried. If a stream breaks off, the call fails and the output is worthless.
+    /// Writes a snapshot that contains every write acknowledged before the call, and returns its length in bytes.
+    ///
+    /// If an apiserver does not start the stream, the next apiserver is tried. If a stream is interrupted, the call
+    /// fails and the output must be discarded.
     pub async fn snapshot(&self, out: &mut (impl AsyncWrite + Unpin)) -> Result<u64, Error> {
         let mut last = no_answer();
         for (address, channel) in self.channels() {
@@ -126,7 +129,7 @@ impl Client {
     }
 }
 
-/// Whether an apiserver says that it leads.
+/// Returns whether an apiserver reports itself as the leader.
 async fn leads(channel: &Wire) -> bool {
     let status = AdminClient::new(channel.clone()).status(StatusRequest {}).await;
     status.is_ok_and(|reply| reply.get_ref().leader == reply.get_ref().id)
@@ -134,9 +137,9 @@ async fn leads(channel: &Wire) -> bool {
 
 /// Why a snapshot failed.
 enum Broken {
-    /// The apiserver sent nothing.
+    /// The apiserver did not start the stream.
     Before(Status),
-    /// The stream broke off.
+    /// The stream was interrupted.
     Midway(Status),
     /// Writing the output failed.
     Here(std::io::Error),

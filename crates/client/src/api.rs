@@ -20,14 +20,14 @@ pub struct Api<K> {
     kind: PhantomData<fn() -> K>,
 }
 
-/// The options of a delete.
+/// The options of a delete request.
 #[derive(Debug, Clone, Default)]
 pub struct DeleteParams {
-    /// The grace period in seconds; `None` for the object's own.
+    /// The grace period in seconds, or `None` to use the object's own grace period.
     pub grace_period: Option<i64>,
     /// "Background", "Foreground", "Orphan", or empty for the default of the kind.
     pub propagation: String,
-    /// Deletes only an object with this uid; empty for any.
+    /// A precondition: the object must have this UID. Empty means no precondition.
     pub uid: String,
 }
 
@@ -36,7 +36,7 @@ where
     Object: From<K>,
     K: TryFrom<Object>,
 {
-    /// Creates access to a namespace; empty for all namespaces and for cluster-scoped kinds.
+    /// Creates an `Api` for a namespace. Pass an empty namespace for all namespaces or for a cluster-scoped kind.
     #[must_use]
     pub fn new(client: Client, namespace: &str) -> Self {
         Self { client, namespace: namespace.to_owned(), kind: PhantomData }
@@ -120,6 +120,6 @@ pub fn manifest(object: &Object) -> proto::Manifest {
 fn typed<K: Resource + TryFrom<Object>>(object: Object) -> Result<K, Error> {
     let kind = object.kind();
     K::try_from(object).map_err(|_| {
-        Error::Api(squall_api::Error::internal(format!("asked for a {}, got a {}", K::INFO.kind, kind.info().kind)))
+        Error::Api(squall_api::Error::internal(format!("expected a {}, got a {}", K::INFO.kind, kind.info().kind)))
     })
 }

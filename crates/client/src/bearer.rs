@@ -1,4 +1,4 @@
-//! The token that a client shows with each request, if it has one.
+//! Adds an optional bearer token to each request.
 
 use tonic::metadata::{Ascii, MetadataValue};
 use tonic::service::Interceptor;
@@ -8,21 +8,21 @@ use tonic::{Request, Status};
 
 use crate::error::Error;
 
-/// A connection, and the token that goes with its requests.
+/// A gRPC channel that adds the bearer token to its requests.
 pub type Wire = InterceptedService<Channel, Bearer>;
 
-/// Shows a token, or nothing.
+/// An interceptor that sets the `authorization` header if there is a token.
 #[derive(Debug, Clone, Default)]
 pub struct Bearer(Option<MetadataValue<Ascii>>);
 
 impl Bearer {
-    /// Shows this token; none if it is empty.
+    /// Creates an interceptor for `token`. An empty token adds no header.
     pub fn of(token: &str) -> Result<Self, Error> {
         if token.is_empty() {
             return Ok(Self::default());
         }
         let value = format!("Bearer {token}").parse::<MetadataValue<Ascii>>();
-        let mut value = value.map_err(|_| Error::Config("the kubeconfig's token is no token".to_owned()))?;
+        let mut value = value.map_err(|_| Error::Config("the token in the kubeconfig is not a valid header value".to_owned()))?;
         value.set_sensitive(true);
         Ok(Self(Some(value)))
     }

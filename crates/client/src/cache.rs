@@ -1,5 +1,5 @@
-//! A local copy of a collection, kept up to date by a watch, with the revision that it has reached. Controllers read
-//! from it.
+//! A local copy of a collection that a watch keeps up to date, and the revision that the copy has reached. Controllers
+//! read from such caches.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::watch::{Event, Selection, Watch};
 
-/// Namespace and name, once for all indexes.
+/// The namespace and name of an object, shared by all indexes.
 type Key = Arc<(String, String)>;
 
 /// A change of one object.
@@ -28,7 +28,7 @@ pub struct Change<K> {
 /// A cache of the objects of one kind. Clones share the objects.
 pub struct Cache<K> {
     inner: Arc<Inner<K>>,
-    /// Returns what is kept of an object.
+    /// Applied to each object before it is stored.
     transform: fn(K) -> K,
 }
 
@@ -40,15 +40,15 @@ impl<K> Clone for Cache<K> {
 
 struct Inner<K> {
     objects: RwLock<Objects<K>>,
-    /// The revision up to which the cache is complete; 0 until it is complete for the first time.
+    /// The revision up to which the cache is complete, or 0 before the first sync.
     revision: watch::Sender<u64>,
 }
 
 struct Objects<K> {
     by_key: BTreeMap<Key, Arc<K>>,
-    /// By the uid of the controlling owner; the empty uid stands for none.
+    /// Objects by the UID of their controller. Objects without a controller are under the empty UID.
     by_owner: HashMap<String, BTreeMap<Key, Arc<K>>>,
-    /// By the result of `group_of`.
+    /// Objects by the result of `group_of`.
     by_group: HashMap<String, BTreeMap<Key, Arc<K>>>,
     group_of: fn(&K) -> &str,
 }
@@ -66,7 +66,7 @@ impl<K: Meta> Objects<K> {
         old
     }
 
-    /// Replaces an object that stays where it is in every index, as most do. `None` if it does not.
+    /// Replaces an object in place if its index keys are unchanged, which is the common case. Otherwise returns `None`.
     fn replace(&mut self, key: &Key, object: &Arc<K>) -> Option<Arc<K>> {
         let here = self.by_key.get_mut(key)?;
         let (owner, group) = (owner(object.as_ref()), (self.group_of)(object));
@@ -103,7 +103,8 @@ fn typed<K: TryFrom<Object, Error = Kind>>(object: Object) -> Result<K, Error> {
     })
 }
 
-/// Gives back the room that a decoder leaves in the lists of a pod. Only pods are so many that it matters.
+/// Frees the spare capacity that the decoder leaves in the lists of a pod. Only pods are numerous enough for this to
+/// matter.
 fn fitted(mut object: Object) -> Object {
     if let Object::Pod(pod) = &mut object {
         pod.metadata.owner_references.shrink_to_fit();
@@ -139,7 +140,8 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         Self { inner, transform: std::convert::identity }
     }
 
-    /// Returns the same cache, which keeps only a part of each object. client-go: `SetTransform`.
+    /// Returns a handle to this cache that applies `transform` to each object before storing it. client-go:
+    /// `SetTransform`.
     #[must_use]
     pub fn transformed(self, transform: fn(K) -> K) -> Self {
         Self { transform, ..self }
@@ -186,7 +188,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
                     let old = self.write().remove(&key);
                     changed(Change { old, new: None });
                 }
-                // A collection that is read before the first write is complete too.
+                // Revision 0 means "not synced", but a list that precedes the first write is complete too.
                 self.reached(revision.max(1));
             }
             Event::Progress(revision) => {
@@ -212,7 +214,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         self.inner.objects.read()
     }
 
-    /// Advances the revision. Not to be called while the cache is being rebuilt: it is incomplete then.
+    /// Advances the revision. Must not be called during a relist, when the cache is incomplete.
     fn reached(&self, revision: u64) {
         self.inner.revision.send_if_modified(|reached| {
             let further = revision > *reached;
@@ -221,13 +223,13 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
         });
     }
 
-    /// Returns the revision up to which the cache is complete; 0 until it is complete for the first time.
+    /// Returns the revision up to which the cache is complete, or 0 before the first sync.
     #[must_use]
     pub fn reached_revision(&self) -> u64 {
         *self.inner.revision.borrow()
     }
 
-    /// Waits until the cache is complete up to a revision (1: complete for the first time).
+    /// Waits until the cache is complete up to `revision`. Pass 1 to wait for the first sync.
     pub async fn wait_for(&self, revision: u64) {
         let mut reached = self.inner.revision.subscribe();
         // The sender lives as long as this cache.
@@ -270,7 +272,7 @@ impl<K: Meta + TryFrom<Object, Error = Kind> + Send + Sync> Cache<K> {
             .collect()
     }
 
-    /// Returns the objects that an owner controls; with an empty uid, those without a controller.
+    /// Returns the objects whose controller has this UID. An empty UID selects the objects without a controller.
     #[must_use]
     pub fn controlled_by(&self, uid: &str) -> Vec<Arc<K>> {
         self.read().by_owner.get(uid).map(|objects| objects.values().cloned().collect()).unwrap_or_default()

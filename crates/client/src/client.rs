@@ -1,5 +1,7 @@
-//! A client of a cluster. It uses any apiserver and fails over to the next. A write carries a request id, so that a
-//! retry does not apply it twice. The requests themselves are in `requests`.
+//! The cluster client: connections, failover and per-client options.
+//!
+//! A client uses any apiserver and fails over to the next. Each write carries a request ID, so that a retry does not
+//! apply it twice. The API methods are in `requests`.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -31,19 +33,20 @@ use crate::transport::{from_transport, is_refused, no_answer, unreachable};
 const SERVER_NAME: &str = "apiserver.squall";
 /// The default deadline of a call, including retries.
 const DEADLINE: Duration = Duration::from_secs(15);
-/// The deadline of a persistent client: practically none.
+/// The deadline of a persistent client, which is effectively unlimited.
 const PERSISTENT: Duration = Duration::from_secs(24 * 60 * 60);
 /// The longest timeout of one attempt at one apiserver.
 const ATTEMPT: Duration = Duration::from_secs(12);
-/// The pause after each round of attempts at all apiservers.
+/// The delay between two rounds of attempts over all apiservers.
 const PAUSE: Duration = Duration::from_millis(50);
 /// The maximum size of a reply. Lists of many objects are large.
 const MAX_REPLY_BYTES: usize = 1 << 30;
 
-/// Waits until the change of an object (by its kind, namespace and name) may be delivered to a watch.
+/// A hook that delays a watch event. It receives the object's kind, namespace and name, and resolves when the event may
+/// be delivered.
 pub type Gate = Arc<dyn Fn(Kind, &str, &str) -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync>;
 
-/// Waits until a request, or its answer, may pass.
+/// A hook that delays a request or its response. It resolves when the message may proceed.
 pub type Passage = Arc<dyn Fn() -> Pin<Box<dyn Future<Output = ()> + Send>> + Send + Sync>;
 
 /// A client of a cluster. Clones share their connections.
@@ -52,22 +55,22 @@ pub struct Client {
     endpoints: Arc<Endpoints>,
     /// Makes the server reject writes once another leader is elected.
     fence: Option<proto::Fence>,
-    /// How far the caches were that its writes were decided by.
+    /// The revisions of the caches on which this client's writes are based.
     shown: Option<Shown>,
-    /// The recorded owner of the fields that it writes; empty for none.
+    /// The field manager recorded for writes. Empty means none.
     field_manager: &'static str,
     deadline: Duration,
     /// Called after each request.
     pub(crate) observer: Option<Observer>,
     /// Delays the events of watches.
     gate: Option<Gate>,
-    /// Holds requests and their answers.
+    /// Delays requests and their responses.
     passage: Option<Passage>,
-    /// Collects writes that are ready at the same time.
+    /// Batches writes that are ready at the same time.
     pub(crate) together: Option<Arc<Together>>,
-    /// The revision at which it reads; `None` for the present.
+    /// The revision to read at, or `None` for the latest revision.
     pub(crate) revision: Option<u64>,
-    /// The user whom the client stands in for.
+    /// The user that the client impersonates.
     pub(crate) impersonation: Option<Arc<proto::Impersonation>>,
 }
 
@@ -81,7 +84,7 @@ impl Client {
         Self::with_bearer(&entry.endpoints, over_tls(tls, None), Bearer::of(&entry.token)?)
     }
 
-    /// Creates a client of these apiservers that connects in this way.
+    /// Creates a client for `endpoints` that opens its connections with `connect`.
     pub fn connect(endpoints: &[String], connect: Connect) -> Result<Self, Error> {
         Self::with_bearer(endpoints, connect, Bearer::default())
     }
@@ -103,77 +106,77 @@ impl Client {
         })
     }
 
-    /// Returns the same client, on the same connections, which tries this apiserver first (an index into the
-    /// endpoints).
+    /// Returns a client that shares these connections and tries the endpoint at `index` first.
     #[must_use]
     pub fn beginning_with(&self, place: usize) -> Self {
         Self { endpoints: Arc::new(self.endpoints.beginning_with(place)), ..self.clone() }
     }
 
-    /// Returns the same client with a fence: its writes are rejected once another leader is elected.
+    /// Returns a client whose writes carry `fence`, so that they are rejected once another leader is elected.
     #[must_use]
     pub fn fenced(&self, fence: proto::Fence) -> Self {
         Self { fence: Some(fence), ..self.clone() }
     }
 
-    /// Returns the same client, whose writes were decided by caches that had come this far. The journal keeps it.
+    /// Returns a client whose writes carry the cache revisions on which they are based. The journal records these
+    /// revisions.
     #[must_use]
     pub fn shown(&self, shown: Shown) -> Self {
         Self { shown: Some(shown), ..self.clone() }
     }
 
-    /// Returns the same client, whose writes make this manager the owner of the fields that they change.
+    /// Returns a client whose writes record `field_manager` as the owner of the fields that they change.
     #[must_use]
     pub fn with_field_manager(&self, field_manager: &'static str) -> Self {
         Self { field_manager, ..self.clone() }
     }
 
-    /// Returns the same client with another deadline for each call.
+    /// Returns a client with a different deadline for each call.
     #[must_use]
     pub fn with_deadline(&self, deadline: Duration) -> Self {
         Self { deadline, ..self.clone() }
     }
 
-    /// Returns the same client, which retries a request under the same request id until its outcome is known. A caller
-    /// that gives up and decides anew may find that both writes were applied: an apiserver that was frozen applies the
-    /// first one late.
+    /// Returns a client that retries each request with the same request ID until the outcome is known.
+    ///
+    /// A caller that gives up and sends a new write may find that both writes were applied, because a frozen apiserver
+    /// applies the first write when it resumes.
     #[must_use]
     pub fn persistent(&self) -> Self {
         self.with_deadline(PERSISTENT)
     }
 
-    /// Returns the same client, which reports each request to this observer.
+    /// Returns a client that reports each request to `observer`.
     #[must_use]
     pub fn observed_by(&self, observer: Observer) -> Self {
         Self { observer: Some(observer), ..self.clone() }
     }
 
-    /// Returns the same client, whose watches deliver a change only after it has passed this gate.
+    /// Returns a client whose watches wait for `gate` before they deliver a change.
     #[must_use]
     pub fn gated(&self, gate: Gate) -> Self {
         Self { gate: Some(gate), ..self.clone() }
     }
 
-    /// Returns the same client, whose requests and their answers pass only when they may.
+    /// Returns a client that waits for `gate` before it sends a request and before it returns a response.
     #[must_use]
     pub fn passing(&self, passage: Passage) -> Self {
         Self { passage: Some(passage), ..self.clone() }
     }
 
-    /// Returns the same client, whose writes share requests with others that are ready at the same time. For processes
-    /// that write much.
+    /// Returns a client that batches concurrent writes into one request. Intended for write-heavy processes.
     #[must_use]
     pub fn writing_together(&self) -> Self {
         Self { together: Some(Arc::default()), ..self.clone() }
     }
 
-    /// Returns the same client, which reads objects as they were at a revision. The caller must be an administrator.
+    /// Returns a client that reads objects as they were at `revision`. The caller must be an administrator.
     #[must_use]
     pub fn at(&self, revision: u64) -> Self {
         Self { revision: Some(revision), ..self.clone() }
     }
 
-    /// Returns the same client, which stands in for a user in these groups. The caller needs the permission for that.
+    /// Returns a client that impersonates `user` as a member of `groups`. The caller needs permission to impersonate.
     #[must_use]
     pub fn acting_as(&self, user: &str, groups: &[&str]) -> Self {
         let groups = groups.iter().map(|group| (*group).to_owned()).collect();
@@ -197,7 +200,7 @@ impl Client {
         self.endpoints.replace(addresses)
     }
 
-    /// Returns the connections to the apiservers, starting with the one that answered last.
+    /// Returns the connections to all apiservers, starting with the apiserver that responded last.
     pub(crate) fn channels(&self) -> Vec<(String, Wire)> {
         self.endpoints.in_order()
     }
@@ -210,7 +213,8 @@ impl Client {
         self.deadline
     }
 
-    /// Tries once to open a watch on the apiserver that answered last. Also returns the index of that apiserver.
+    /// Makes one attempt to open a watch on the apiserver that responded last. Also returns the index of that
+    /// apiserver.
     pub(crate) async fn watch(
         &self,
         request: proto::WatchRequest,
@@ -231,12 +235,13 @@ impl Client {
             }
             Err(_) => {
                 self.endpoints.leave(place);
-                Err(unreachable(&self.endpoints(), &Status::deadline_exceeded("no answer in time")))
+                Err(unreachable(&self.endpoints(), &Status::deadline_exceeded("no response before the deadline")))
             }
         }
     }
 
-    /// Switches to another apiserver, unless another caller has already. A watch does so after its stream broke.
+    /// Switches away from the apiserver at `index`, unless another caller already has. A watch calls this when its
+    /// stream breaks.
     pub(crate) fn leave(&self, place: usize) {
         self.endpoints.leave(place);
     }
@@ -257,7 +262,7 @@ impl Client {
         }
     }
 
-    /// Returns the timeout of one attempt. An apiserver that does not answer must leave time for another.
+    /// Returns the timeout of one attempt, which leaves time to try another apiserver.
     fn attempt(&self) -> Duration {
         let share = if self.endpoints.len() > 1 {
             self.deadline.min(DEADLINE).checked_div(2).unwrap_or_default()
@@ -272,11 +277,11 @@ impl Client {
         (place, ObjectsClient::new(channel).max_decoding_message_size(MAX_REPLY_BYTES))
     }
 
-    /// Returns a request that names the user whom the client stands in for.
+    /// Wraps a message in a request and adds the impersonation headers.
     fn signed<Q>(&self, request: Q) -> Result<Request<Q>, Error> {
         let mut request = Request::new(request);
         if let Some(proto::Impersonation { user, groups }) = self.impersonation.as_deref() {
-            let named = |name: &str| name.parse().map_err(|_| Error::Config(format!("{name:?} is no name of a user")));
+            let named = |name: &str| name.parse().map_err(|_| Error::Config(format!("{name:?} is not a valid user or group name")));
             request.metadata_mut().insert("impersonate-user", named(user)?);
             for group in groups {
                 request.metadata_mut().append("impersonate-group", named(group)?);
@@ -302,7 +307,7 @@ impl Client {
         self.call_at(request, |_, client, request| call(client, request)).await
     }
 
-    /// Sends a request to any apiserver. `call` also gets the number of the apiserver.
+    /// Sends a request to any apiserver. `call` also receives the index of the apiserver.
     pub(crate) async fn call_at<Q: Clone, A, F>(
         &self,
         request: Q,
@@ -315,9 +320,9 @@ impl Client {
         retried(deadline, || self.call_before(deadline, &request, &call)).await
     }
 
-    /// Tries one apiserver after the other until one answers or the deadline passes. An apiserver without a quorum
-    /// counts as unreachable. If an apiserver lags behind the requested version, the next is tried; if all lag, the
-    /// call fails.
+    /// Tries each apiserver in turn until one responds or the deadline passes. An apiserver without a quorum counts as
+    /// unreachable. If an apiserver lags behind the requested resource version, the next is tried. If all of them lag,
+    /// the call fails.
     async fn call_before<Q: Clone, A, F>(
         &self,
         deadline: Instant,
@@ -329,13 +334,13 @@ impl Client {
     {
         let (mut refused, mut lagging) = (0_usize, 0_usize);
         for attempt in 1.. {
-            // Not a part of the attempt: the apiserver is not to blame.
+            // Wait outside the attempt's timeout, so that the delay does not count against the apiserver.
             self.pass(deadline).await?;
             let (place, client) = self.objects();
             let left = deadline.saturating_duration_since(Instant::now()).min(self.attempt());
             let mut attempt_request = self.signed(request.clone())?;
             attempt_request.set_timeout(left);
-            // In a box: the state of a call is thousands of bytes, which all callers would move about.
+            // Boxed because the future is several kilobytes, which every caller would otherwise have to move.
             let answer = Box::pin(call(place, client, attempt_request));
             let status = match tokio::time::timeout(left, answer).await {
                 Ok(Ok(reply)) => {

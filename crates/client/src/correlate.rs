@@ -1,4 +1,5 @@
-//! Keeps events few: similar ones are combined, and one object has only so many (Kubernetes: `EventCorrelator`).
+//! Limits the number of events: combines similar events and rate-limits the events of each object (Kubernetes:
+//! `EventCorrelator`).
 
 use std::collections::{HashMap, HashSet};
 use std::time::Duration;
@@ -6,42 +7,43 @@ use std::time::Duration;
 use jiff::Timestamp;
 use squall_api::happening::{EventType, Happening, ObjectId};
 
-/// Similar events are combined from this number on, if they come within this time.
+/// Similar events are combined once this many distinct messages arrive, each within `AGGREGATE_INTERVAL` of the
+/// previous.
 const SIMILAR: usize = 10;
 const SIMILAR_WITHIN: Duration = Duration::from_secs(600);
-/// How many events of an object are recorded at once, and how long one more takes.
+/// The token bucket of each object: its size, and the seconds that it takes to regain one token.
 const BURST: f64 = 25.0;
 const REFILL: f64 = 300.0;
-/// How many objects are remembered.
+/// The maximum number of entries in each map of the correlator.
 const REMEMBERED: usize = 4_096;
 
-/// The begin of the message of a combined event.
+/// The message prefix of a combined event.
 const COMBINED: &str = "(combined from similar events): ";
 
-/// An event as it is to be recorded.
+/// An event after correlation, ready to be recorded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Correlated {
-    /// Events of the same key are one event, which is counted.
+    /// The deduplication key. Events with the same key increment the count of one `Event`.
     pub key: Happening,
-    /// Its message, which is the newest one if similar events are combined.
+    /// The message. For combined events, it is the latest message.
     pub message: String,
 }
 
-/// Remembers the events of a component.
+/// The aggregation and rate-limit state for the events of one component.
 #[derive(Debug, Default)]
 pub struct Correlator {
     similar: HashMap<(ObjectId, EventType, &'static str), Similar>,
     buckets: HashMap<ObjectId, Bucket>,
 }
 
-/// Events that differ in their messages.
+/// A series of events that differ only in their messages.
 #[derive(Debug)]
 struct Similar {
     messages: HashSet<String>,
     last: Timestamp,
 }
 
-/// The events that an object may still have.
+/// The token bucket that limits the events of one object.
 #[derive(Debug)]
 struct Bucket {
     left: f64,
@@ -49,7 +51,7 @@ struct Bucket {
 }
 
 impl Correlator {
-    /// Decides how an event is recorded; `None` if its object has too many.
+    /// Decides how to record an event. Returns `None` if its object is over the rate limit.
     pub fn correlate(&mut self, happening: Happening, at: Timestamp) -> Option<Correlated> {
         if self.similar.len() > REMEMBERED || self.buckets.len() > REMEMBERED {
             self.similar.clear();
@@ -68,7 +70,7 @@ impl Correlator {
         Some(Correlated { key: Happening { object, message: COMBINED.to_owned(), ..happening }, message })
     }
 
-    /// Notes a message. Reports whether it is one too many.
+    /// Tracks a message and returns whether the event must be combined with similar events.
     fn note(&mut self, key: (ObjectId, EventType, &'static str), message: &str, at: Timestamp) -> bool {
         let similar = self.similar.entry(key).or_insert_with(|| Similar { messages: HashSet::new(), last: at });
         if at.duration_since(similar.last).unsigned_abs() > SIMILAR_WITHIN {
@@ -85,7 +87,7 @@ impl Correlator {
         is_full
     }
 
-    /// Takes one of the events that an object may still have.
+    /// Takes a token from the object's bucket. Returns `false` if the bucket is empty.
     fn spend(&mut self, object: &ObjectId, at: Timestamp) -> bool {
         let bucket = self.buckets.entry(object.clone()).or_insert(Bucket { left: BURST, last: at });
         let passed = at.duration_since(bucket.last).as_secs_f64().max(0.0);
@@ -124,7 +126,7 @@ mod tests {
         }
         assert_eq!((keys.len(), last.as_str()), (10, "(combined from similar events): pod 19"));
         let later = correlator.correlate(happening("pod 20"), at(10_000)).unwrap();
-        assert_eq!(later.message, "pod 20", "those before are long ago");
+        assert_eq!(later.message, "pod 20", "the earlier messages have expired");
     }
 
     #[test]

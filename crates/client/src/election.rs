@@ -1,5 +1,7 @@
-//! Leader election with a Lease: one of several processes acts, and its writes are rejected once another is elected. The
-//! rules are those of client-go's `leaderelection`, so that programs of both kinds can compete for a Lease.
+//! Leader election with a Lease. One of several processes is the leader, and its writes are rejected once another is
+//! elected.
+//!
+//! The rules are those of client-go's `leaderelection`, so Squall and client-go candidates can compete for one Lease.
 
 use std::time::{Duration, SystemTime};
 
@@ -18,7 +20,7 @@ use crate::cache::Cache;
 use crate::client::Client;
 use crate::error::Error;
 
-/// How much longer than `retry` a candidate waits at most, as a factor. client-go: `JitterFactor`.
+/// The maximum extra wait of a candidate, as a multiple of `retry`. client-go: `JitterFactor`.
 const JITTER: f64 = 1.2;
 
 /// The configuration of an election.
@@ -30,7 +32,7 @@ pub struct ElectorConfig {
     pub name: String,
     /// The unique identity of the candidate.
     pub identity: String,
-    /// How long a Lease of this candidate lasts without renewal, by the observer's own clock.
+    /// How long this candidate's Lease is valid without renewal, measured by each observer's own clock.
     pub duration: Duration,
     /// How often the holder renews the Lease. A candidate checks it a little less often.
     pub retry: Duration,
@@ -39,37 +41,37 @@ pub struct ElectorConfig {
 }
 
 impl ElectorConfig {
-    /// Whether the candidate may take a Lease whose record has not changed for this long by its own clock. client-go:
-    /// `tryAcquireOrRenew`.
+    /// Returns whether this candidate may acquire a Lease whose record it has seen unchanged for `unchanged`.
+    /// client-go: `tryAcquireOrRenew`.
     fn may_take(&self, record: &LeaseSpec, unchanged: Duration) -> bool {
         let holder = record.holder_identity.as_deref().unwrap_or_default();
         holder.is_empty() || holder == self.identity || unchanged >= self.validity(record)
     }
 
-    /// Returns how long a record is valid: as long as its holder says, whatever the candidate's own duration is. client-go:
+    /// Returns how long a record is valid. The holder's duration applies, not this candidate's. client-go:
     /// `isLeaseValid`.
     fn validity(&self, record: &LeaseSpec) -> Duration {
         match record.lease_duration_seconds.unwrap_or(0) {
-            // The holder is configured as this candidate is, and the record lacks the fraction of a second.
+            // The record has only whole seconds. If they match, assume that the holder has the same configuration.
             seconds if seconds == recorded(self.duration) => self.duration,
             seconds => Duration::from_secs(u64::try_from(seconds).unwrap_or(0)),
         }
     }
 }
 
-/// Returns a duration as a Lease records it: in whole seconds.
+/// Converts a duration to the whole seconds that a Lease stores.
 fn recorded(duration: Duration) -> i32 {
     i32::try_from(duration.as_secs()).unwrap_or(i32::MAX).max(1)
 }
 
-/// How a leader holds its Lease while it has nothing to do: it renews it less often, and for longer.
+/// Renewal settings for an idle leader, which renews its Lease less often and for a longer duration.
 #[derive(Debug, Clone)]
 pub struct Rest {
-    /// Whether it has nothing to do.
+    /// Whether the leader is idle.
     pub is_idle: watch::Receiver<bool>,
-    /// How often it renews the Lease then.
+    /// The interval between renewals while idle.
     pub period: Duration,
-    /// How long the Lease lasts then, in whole seconds.
+    /// The Lease duration while idle, in whole seconds.
     pub duration: Duration,
 }
 
@@ -87,7 +89,7 @@ pub struct Elector {
     config: ElectorConfig,
     api: Api<Lease>,
     leases: Cache<Lease>,
-    /// The record of the Lease as last seen, and the time since which it has not changed.
+    /// The last observed record of the Lease, and when it was first observed.
     observed: Option<(LeaseSpec, Instant)>,
     rest: Option<Rest>,
 }
@@ -96,14 +98,14 @@ impl Elector {
     /// Creates a candidate that reads the Lease from a cache. The caller keeps the cache up to date.
     #[must_use]
     pub fn new(config: ElectorConfig, client: Client, leases: Cache<Lease>) -> Self {
-        // A write that takes longer than a lease is of no use.
+        // A write that takes longer than the Lease duration is useless.
         let client = client.with_deadline(config.duration);
         let api = Api::new(client, &config.namespace);
         Self { config, api, leases, observed: None, rest: None }
     }
 
-    /// Returns the same candidate, which rests when it leads and has nothing to do. A Lease that would be no longer
-    /// than the usual one is no rest.
+    /// Enables slower renewals while the leader is idle. The settings are ignored unless their duration is longer than
+    /// the normal Lease duration.
     #[must_use]
     pub fn resting(self, rest: Option<Rest>) -> Self {
         let rest = rest.filter(|rest| recorded(rest.duration) > recorded(self.config.duration));
@@ -142,7 +144,7 @@ impl Elector {
         }
     }
 
-    /// Returns since when the record has been as it is. Other changes of the Lease, such as a new label, do not count.
+    /// Returns when this record was first observed. Other changes to the Lease, such as a new label, do not count.
     fn observe(&mut self, record: &LeaseSpec) -> Instant {
         match &self.observed {
             Some((seen, since)) if seen == record => *since,
@@ -182,12 +184,12 @@ impl Elector {
         let (mut deadline, mut last) = (deadline_of(self.config.duration), None);
         loop {
             let duration = self.next_renewal(last.as_ref()).await;
-            // A renewal without an answer may have made the Lease shorter.
+            // A renewal whose response is lost may still have shortened the Lease.
             deadline = deadline.min(deadline_of(duration));
             match self.renew(term, last.take(), duration).await {
                 Ok(Some(lease)) => (deadline, last) = (deadline_of(duration), Some(lease)),
                 Ok(None) => return,
-                Err(error) => tracing::debug!(%error, "could not renew the lease"),
+                Err(error) => tracing::debug!(%error, "failed to renew the lease"),
             }
             if Instant::now() >= deadline {
                 return;
@@ -195,8 +197,8 @@ impl Elector {
         }
     }
 
-    /// Waits until the next renewal is due, and returns how long the Lease is to last then. It waits longer only after a
-    /// renewal that is known to have made the Lease longer, and only while there is nothing to do.
+    /// Waits until the next renewal is due and returns the Lease duration to request. The idle period applies only
+    /// after a confirmed renewal with the idle duration, and only while the leader stays idle.
     async fn next_renewal(&mut self, last: Option<&Lease>) -> Duration {
         let beat = |period| tokio::time::sleep(until_beat(period, SystemTime::now()));
         let seconds = last.and_then(|lease| lease.spec.lease_duration_seconds);
@@ -210,7 +212,8 @@ impl Elector {
         self.rest.as_ref().filter(|rest| *rest.is_idle.borrow()).map_or(self.config.duration, |rest| rest.duration)
     }
 
-    /// Renews the Lease, based on the last write or else on its current state; `None` if another process holds it.
+    /// Renews the Lease, starting from the last written version or else from a fresh read. Returns `None` if another
+    /// process holds the Lease.
     async fn renew(&self, term: &Term, last: Option<Lease>, duration: Duration) -> Result<Option<Lease>, Error> {
         let mut lease = match last {
             Some(lease) => lease,
@@ -264,7 +267,8 @@ mod tests {
 
     #[test]
     fn a_lease_lasts_as_long_as_its_holder_says() {
-        // The candidate's own duration; the holder and the seconds of the record; when the Lease may be taken.
+        // Columns: the candidate's duration, the record's holder and seconds, and the milliseconds until the Lease may
+        // be acquired.
         let (fast, slow) = (Duration::from_millis(1_500), Duration::from_secs(15));
         for (own, holder, recorded, until) in [
             (fast, "other", Some(15), Some(15_000)),

@@ -1,4 +1,4 @@
-//! The apiservers that a client knows, the connections to them, and the one that answered last.
+//! The apiservers that a client knows, the connections to them, and which apiserver responded last.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -16,7 +16,7 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::watch::{Event, Selection, Watch};
 
-/// The timeout of a connection, including TLS: the kernel accepts connections on behalf of a frozen process.
+/// The connect timeout. It includes the TLS handshake, because the kernel accepts TCP connections for a frozen process.
 const CONNECT: Duration = Duration::from_secs(1);
 const KEEPALIVE: Duration = Duration::from_secs(2);
 
@@ -29,29 +29,29 @@ type Connected = (String, Channel);
 /// The known apiservers; never empty.
 pub struct Endpoints {
     list: ArcSwap<Vec<Connected>>,
-    /// The index of the apiserver that answered last.
+    /// The index of the apiserver that responded last.
     current: AtomicUsize,
     connect: Connect,
     bearer: Bearer,
 }
 
 impl Endpoints {
-    /// Starts with a random apiserver, so that clients spread.
+    /// Starts with a random apiserver to spread the load.
     pub fn new(addresses: &[String], connect: Connect) -> Result<Self, Error> {
         let list = addresses.iter().map(|address| connected(address, &connect)).collect::<Result<Vec<_>, _>>()?;
         if list.is_empty() {
-            return Err(Error::Config("the kubeconfig names no apiserver".to_owned()));
+            return Err(Error::Config("the kubeconfig lists no apiserver".to_owned()));
         }
         let current = AtomicUsize::new(fastrand::usize(..list.len()));
         Ok(Self { list: ArcSwap::from_pointee(list), current, connect, bearer: Bearer::default() })
     }
 
-    /// Shows this token with each request.
+    /// Sends this bearer token with each request.
     pub fn showing(self, bearer: Bearer) -> Self {
         Self { bearer, ..self }
     }
 
-    /// Returns the same connections, starting with this index.
+    /// Returns a copy that shares the connections and starts at `index`.
     pub fn beginning_with(&self, place: usize) -> Self {
         let list = ArcSwap::new(self.list.load_full());
         Self { list, current: AtomicUsize::new(place), connect: self.connect.clone(), bearer: self.bearer.clone() }
@@ -72,7 +72,7 @@ impl Endpoints {
         (place, self.wire(&list[place].1))
     }
 
-    /// Returns all apiservers, starting with the one that answered last.
+    /// Returns all apiservers, starting with the apiserver that responded last.
     pub fn in_order(&self) -> Vec<(String, Wire)> {
         let list = self.list.load();
         let current = self.current.load(Ordering::Relaxed).checked_rem(list.len()).unwrap_or(0);
@@ -85,7 +85,7 @@ impl Endpoints {
         Wire::new(channel.clone(), self.bearer.clone())
     }
 
-    /// Switches to the next apiserver, unless another caller has already.
+    /// Switches from the apiserver at `index` to the next, unless another caller already has.
     pub fn leave(&self, place: usize) {
         let len = self.len();
         // The list may have become shorter since the index was stored.
@@ -97,7 +97,7 @@ impl Endpoints {
         let _ = self.current.fetch_update(Ordering::Relaxed, Ordering::Relaxed, turned);
     }
 
-    /// Replaces the list of apiservers, unless the new one is empty. Keeps the connections to those that stay.
+    /// Replaces the list of apiservers, unless the new list is empty. Existing connections are reused.
     pub fn replace(&self, addresses: &[String]) -> Result<(), Error> {
         let old = self.list.load();
         if addresses.is_empty() || old.iter().map(|(address, _)| address).eq(addresses) {
@@ -124,7 +124,8 @@ fn connected(address: &str, connect: &Connect) -> Result<Connected, Error> {
     Ok((address.to_owned(), channel))
 }
 
-/// Connects over TCP with TLS. `link_port` replaces the port of each apiserver, to connect over a link.
+/// Connects over TCP with TLS. If `link_port` is set, it replaces the port of each apiserver, so that the connection
+/// goes through a link proxy.
 pub fn over_tls(tls: ClientTlsConfig, link_port: Option<u16>) -> Connect {
     // With tonic's own connector, the connect timeout would cover only TCP.
     Arc::new(move |endpoint| {

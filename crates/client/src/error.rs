@@ -2,20 +2,20 @@
 
 use squall_api::error::Reason;
 
-/// Why a request failed, by what the caller can do about it.
+/// The reason that a request failed, grouped by what the caller can do about it.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum Error {
-    /// An apiserver answered with an error.
+    /// An apiserver responded with an error.
     #[error(transparent)]
     Api(#[from] squall_api::Error),
-    /// No apiserver answered in time.
+    /// No apiserver responded in time.
     #[error("no apiserver answered: {reason}")]
     Unreachable {
         /// The addresses that were tried.
         endpoints: Vec<String>,
         /// Why the last attempt failed.
         reason: String,
-        /// The last connection was refused: nothing listens there.
+        /// Whether the last connection was refused, which means that nothing is listening.
         refused: bool,
     },
     /// The configuration is missing or wrong, or the operation failed locally.
@@ -33,7 +33,7 @@ impl Error {
         }
     }
 
-    /// Whether an apiserver answered with this reason.
+    /// Returns whether an apiserver responded with this reason.
     #[must_use]
     pub fn is(&self, reason: Reason) -> bool {
         self.reason() == Some(reason)

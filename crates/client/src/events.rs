@@ -1,5 +1,4 @@
-//! Records events: reports about objects, for people to read. Recording never blocks; events that cannot be created are
-//! dropped.
+//! Records Kubernetes events. Recording never blocks, and events that cannot be created are dropped.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -18,7 +17,7 @@ use crate::client::Client;
 use crate::correlate::{Correlated, Correlator};
 use crate::error::Error;
 
-/// The capacity of the queue of events. Kubernetes has 1,000; here, a thousand pods get a node in one go.
+/// The capacity of the event queue. Kubernetes uses 1,000, but Squall can schedule a thousand pods at once.
 const QUEUE: usize = 16_384;
 /// The maximum capacity of a queue that many hosts share.
 const MOST_QUEUED: usize = 100_000;
@@ -27,10 +26,10 @@ const BATCH: usize = 128;
 /// How many events are remembered, so that a repetition increments a count instead of creating a new event.
 const REMEMBERED: usize = 4_096;
 
-/// An event that waits: the host that it is reported from, and its time.
+/// A queued event with its source host and time.
 type Waiting = (Happening, Arc<str>, Timestamp);
 
-/// Events by what they tell. An event is large, and a map that grows moves its values.
+/// Events by deduplication key. The values are boxed because an `Event` is large and a growing map moves its values.
 type Events = HashMap<Happening, Box<Event>>;
 
 /// Records events. Clones share the queue.
@@ -47,7 +46,8 @@ impl Recorder {
         Self::of_many(client, component, 1, host)
     }
 
-    /// Creates a recorder for the same component on so many hosts. It starts with one of them; see [`Recorder::on`].
+    /// Creates a recorder that one component shares across `hosts` hosts. It reports from `host`; use [`Recorder::on`]
+    /// for the others.
     pub fn of_many(
         client: Client,
         component: &'static str,
@@ -58,7 +58,7 @@ impl Recorder {
         (Self { queue, host: host.into() }, record_all(client, component, receiver))
     }
 
-    /// Returns the same recorder, for events from another host.
+    /// Returns a recorder that shares this queue and reports from another host.
     #[must_use]
     pub fn on(&self, host: &str) -> Self {
         Self { host: host.into(), ..self.clone() }
@@ -72,7 +72,7 @@ impl Recorder {
     }
 }
 
-/// Creates the queued events, many at a time. A repetition increments the count of the earlier event.
+/// Creates the queued events in batches. A repeated event increments the count of the earlier event.
 async fn record_all(client: Client, component: &'static str, mut receiver: mpsc::Receiver<Waiting>) {
     let mut told = Events::new();
     let (mut correlator, mut waiting) = (Correlator::default(), Vec::new());
@@ -86,13 +86,13 @@ async fn record_all(client: Client, component: &'static str, mut receiver: mpsc:
             } else if let Some(event) = told.get_mut(&key) {
                 count(event, message, at);
                 let Err(error) = repeat(&client, event).await else { continue };
-                // The earlier one has expired.
+                // The earlier event has expired.
                 if error.is(Reason::NotFound) {
                     let message = event.message.clone();
                     let event = self::event(&source, &key, message, at);
                     new.insert(key.clone(), event);
                 } else {
-                    tracing::debug!(%error, "could not update a repeated event");
+                    tracing::debug!(%error, "failed to update a repeated event");
                 }
                 told.remove(&key);
             } else {
@@ -129,8 +129,8 @@ async fn record_new(client: &Client, new: &Events) {
     }
     for (namespace, events) in by_namespace {
         match client.record(namespace, events).await {
-            Ok(errors) => errors.iter().for_each(|error| tracing::debug!(error, "could not create an event")),
-            Err(error) => tracing::debug!(%error, "could not create events"),
+            Ok(errors) => errors.iter().for_each(|error| tracing::debug!(error, "failed to create an event")),
+            Err(error) => tracing::debug!(%error, "failed to create events"),
         }
     }
 }

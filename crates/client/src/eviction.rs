@@ -1,4 +1,4 @@
-//! Evictions: a pod goes as soon as the disruption budgets allow it.
+//! Pod eviction, which deletes a pod if its `PodDisruptionBudget` allows it.
 
 use std::time::Duration;
 
@@ -12,10 +12,11 @@ use crate::requests::Reply;
 use crate::resource::ResourceRef;
 
 impl Client {
-    /// Asks for the eviction of a pod, once.
+    /// Makes one attempt to evict a pod.
     ///
     /// # Errors
-    /// If a disruption budget forbids it (`TooManyRequests`), if the pod is gone, or if no apiserver answers.
+    /// Fails if a `PodDisruptionBudget` forbids the eviction (`TooManyRequests`), if the pod does not exist, or if no
+    /// apiserver responds.
     pub async fn evict(
         &self,
         pod: &ResourceRef,
@@ -34,10 +35,10 @@ impl Client {
         self.create(&pod.clone().part("eviction"), manifest, options).await
     }
 
-    /// Evicts a pod, and asks again after `retry` as long as a budget forbids it. A pod that is gone is evicted.
+    /// Evicts a pod, retrying every `retry` while a `PodDisruptionBudget` forbids it. A missing pod counts as evicted.
     ///
     /// # Errors
-    /// If an apiserver refuses the eviction for another reason, or none answers.
+    /// Fails if an apiserver rejects the eviction for another reason, or if no apiserver responds.
     pub async fn evict_when_allowed(&self, pod: &ResourceRef, retry: Duration) -> Result<(), Error> {
         loop {
             match self.evict(pod, None, WriteOptions::default()).await {

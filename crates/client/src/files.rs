@@ -1,4 +1,4 @@
-//! Reads files that users name: never more than a bound, since a name may lead to anything.
+//! Reads user-supplied files with a size limit, because a path can point to anything, such as `/dev/zero`.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -6,20 +6,20 @@ use std::path::Path;
 
 use squall_api::encoding;
 
-/// Most bytes of a file. An apiserver takes objects of up to 3 MiB, and a file may hold many.
+/// The maximum file size. An apiserver accepts objects of up to 3 MiB, and a file may contain many objects.
 const MOST: usize = 64 << 20;
 
-/// Reads the text of a file, in one of the encodings in which people save files.
+/// Reads a text file in any of the common encodings.
 pub fn text(path: impl AsRef<Path>) -> io::Result<String> {
     text_of(File::open(path)?)
 }
 
-/// Reads a text to its end.
+/// Reads all text from `input`.
 pub fn text_of(input: impl Read) -> io::Result<String> {
     encoding::text(bytes_of(input)?).map_err(|problem| io::Error::new(io::ErrorKind::InvalidData, problem))
 }
 
-/// Reads a file as it is.
+/// Reads a file as raw bytes.
 pub fn bytes(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     bytes_of(File::open(path)?)
 }
@@ -28,7 +28,7 @@ fn bytes_of(input: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     input.take((MOST as u64).saturating_add(1)).read_to_end(&mut bytes)?;
     if bytes.len() > MOST {
-        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("it is longer than {} MiB", MOST >> 20)));
+        return Err(io::Error::new(io::ErrorKind::FileTooLarge, format!("the file is larger than {} MiB", MOST >> 20)));
     }
     Ok(bytes)
 }
@@ -40,7 +40,7 @@ mod tests {
     #[test]
     fn no_more_is_read_than_the_bound() {
         assert_eq!(text_of(&b"a: b"[..]).unwrap(), "a: b");
-        assert_eq!(text("/dev/zero").unwrap_err().to_string(), "it is longer than 64 MiB");
+        assert_eq!(text("/dev/zero").unwrap_err().to_string(), "the file is larger than 64 MiB");
         assert!(text("/nonexistent").is_err());
     }
 }

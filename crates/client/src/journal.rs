@@ -1,5 +1,5 @@
-//! Reads the cluster's journal from any apiserver. When the stream breaks, or an apiserver's journal lacks revisions, it goes
-//! on with another one's.
+//! Reads the cluster's journal from any apiserver. Fails over to another apiserver when the stream breaks or revisions
+//! are missing.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -15,14 +15,14 @@ use crate::client::Client;
 use crate::error::Error;
 use crate::transport::{no_answer, unreachable};
 
-/// The timeout for an apiserver to begin.
+/// The timeout for opening a stream.
 const BEGINNING: Duration = Duration::from_secs(12);
-/// The pause before another apiserver is asked.
+/// The delay before trying another apiserver.
 const PAUSE: Duration = Duration::from_millis(20);
-/// How often to look for missing revisions at apiservers that do not answer.
+/// The maximum number of failovers in search of missing revisions, which bounds the wait for unresponsive apiservers.
 const ATTEMPTS: usize = 100;
 
-/// A journal that is being read.
+/// A reader of the cluster's journal.
 pub struct Journal {
     client: Client,
     player: Player,
@@ -30,22 +30,22 @@ pub struct Journal {
     from: u64,
     follows: bool,
     stream: Option<Streaming<JournalPiece>>,
-    /// The index of the apiserver.
+    /// The index of the current apiserver.
     place: usize,
     /// The apiservers whose journals lack the next revision, or are damaged there.
     lacking: BTreeSet<usize>,
-    /// How often one was left since the last step.
+    /// The number of failovers since the last step.
     left: usize,
-    /// The state with which the journal begins late, after its missing revisions were reported.
+    /// The initial state of a journal that starts late. It is returned after the missing revisions have been reported.
     late: Option<Step>,
-    /// When to give up, unless it follows. Each answer moves it.
+    /// When to give up, unless following. Each response extends the deadline.
     deadline: Instant,
     last: Status,
 }
 
 impl Client {
-    /// Reads the journal from the newest whole state that is not after a revision: to the present, or on and on. The caller
-    /// must be an administrator.
+    /// Reads the journal, starting at the newest full state at or before revision `from`. Stops at the latest revision
+    /// unless `follows` is set. The caller must be an administrator.
     #[must_use]
     pub fn journal(&self, from: u64, follows: bool) -> Journal {
         Journal {
@@ -65,13 +65,14 @@ impl Client {
 }
 
 impl Journal {
-    /// Returns the state that the journal has come to.
+    /// Returns the player, which holds the state replayed so far.
     #[must_use]
     pub fn player(&self) -> &Player {
         &self.player
     }
 
-    /// Waits for the next step; `None` at the present. Reports missing revisions only if every apiserver lacks them.
+    /// Waits for the next step, or returns `None` at the latest revision. Missing revisions are reported only if every
+    /// apiserver lacks them.
     pub async fn next(&mut self) -> Result<Option<Step>, Error> {
         if let Some(late) = self.late.take() {
             return Ok(Some(late));
@@ -110,12 +111,13 @@ impl Journal {
         }
     }
 
-    /// Returns the revision of the first state, if it is later than the one that was asked for.
+    /// Returns the revision of the first state if it is later than the requested revision.
     fn begins_late(&self, begun: Option<u64>) -> Option<u64> {
         self.player.revision().filter(|first| begun.is_none() && *first > self.from)
     }
 
-    /// Notes that this apiserver does not have what comes next. Returns false if another one may, and goes on there.
+    /// Records that the current apiserver lacks the next revision. If another apiserver may have it, fails over and
+    /// returns `false`.
     async fn all_lack_it(&mut self) -> bool {
         let count = self.client.endpoints().len();
         self.lacking.insert(self.place.checked_rem(count).unwrap_or(0));
@@ -128,7 +130,7 @@ impl Journal {
         false
     }
 
-    /// Takes the next piece, or connects anew. Returns false at the present.
+    /// Reads the next chunk or reconnects. Returns `false` at the latest revision.
     async fn read(&mut self) -> Result<bool, Error> {
         let Some(stream) = &mut self.stream else {
             self.begin().await?;
@@ -153,7 +155,7 @@ impl Journal {
         if !self.follows && Instant::now() >= self.deadline {
             return Err(unreachable(&self.client.endpoints(), &self.last));
         }
-        // Always the same order, whichever answered last.
+        // Use a fixed order, regardless of which apiserver responded last.
         channels.sort_by(|(one, _), (other, _)| one.cmp(other));
         let from = self.player.revision().unwrap_or(self.from);
         let mut admin = AdminClient::new(channels.swap_remove(place).1);
@@ -172,9 +174,9 @@ impl Journal {
         self.leave(status);
     }
 
-    /// Goes on with the next apiserver.
+    /// Switches to the next apiserver.
     fn leave(&mut self, status: Status) {
-        tracing::debug!(%status, "a journal's stream ended");
+        tracing::debug!(%status, "the journal stream ended");
         (self.stream, self.last, self.place) = (None, status, self.place.wrapping_add(1));
         self.left = self.left.saturating_add(1);
         self.player.change_over();

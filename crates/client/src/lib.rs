@@ -1,11 +1,14 @@
-//! A client library: finds a cluster, connects to any of its apiservers, retries when one fails, and watches without
-//! gaps.
+//! A client for Squall clusters. It finds a cluster, connects to any of its apiservers, fails over when one is down,
+//! and watches without gaps.
 //!
-//! `kubeconfig` finds a cluster, and `files` reads no more of a file than it may. `client` sends `requests` about a `resource` to its `endpoints`, again if `retry` says so, and reports them to a
-//! `trace`, some of them `together`. `admin` manages its members, `journal` reads every change, `access` checks permissions, `account` acts as a service account, `api` is typed access, `watch` and `cache` follow
-//! a collection, `events` records events, `election` elects a leader, `eviction` evicts pods, `wait` waits for conditions.
+//! - [`Kubeconfig`] locates a cluster, and [`files`] reads user-supplied files with a size limit.
+//! - [`Client`] sends requests for a [`ResourceRef`], retries them, and reports them to an [`Observer`]. It also
+//!   manages Raft members, checks permissions, issues service account tokens and evicts pods.
+//! - [`Api`] gives typed access to one kind. [`Watch`] and [`Cache`] follow a collection.
+//! - [`Journal`] reads every change of the cluster.
+//! - [`events`] records events, [`Elector`] elects a leader, and [`wait_for`] waits for a condition.
 
-// This crate reads numbers from outside. Tests may count on their own.
+// This crate reads untrusted numbers, so unchecked arithmetic is allowed only in tests.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 mod access;

@@ -1,4 +1,4 @@
-//! The requests to a cluster: reading and writing objects, and logs.
+//! The API methods of the client: object reads and writes, logs and metrics.
 
 use bytes::Bytes;
 use prost::Message;
@@ -29,7 +29,7 @@ pub struct Reply {
     pub object: Any,
     /// Warnings for the user.
     pub warnings: Vec<String>,
-    /// After a delete: the object is gone.
+    /// Whether a delete removed the object.
     pub deleted: bool,
 }
 
@@ -39,14 +39,14 @@ impl Reply {
         Ok(Object::from_any(&self.object)?)
     }
 
-    /// Reads the revision of the object, and skips all else.
+    /// Decodes only the object's revision.
     pub fn revision(&self) -> Result<u64, Error> {
         let object: Versioned = Message::decode(self.object.value.as_slice()).map_err(squall_api::Error::internal)?;
         Ok(squall_api::meta::parse_resource_version(&object.metadata.resource_version)?)
     }
 }
 
-/// An object of any kind, as far as it leads to its resource version.
+/// A partial view of any object that decodes only its resource version.
 #[derive(Message)]
 struct Versioned {
     #[prost(message, required, tag = "1")]
@@ -85,7 +85,7 @@ impl Client {
     ) -> Result<(String, Vec<Object>), Error> {
         let mut listed = self.list_once(resource, labels, fields, resource_version).await;
         if self.revision.is_some() {
-            // One apiserver's journal may lack what another one has.
+            // Another apiserver's journal may still have the revision.
             for place in 0..self.endpoints().len() {
                 if !matches!(&listed, Err(error) if error.is(Reason::Expired)) {
                     break;
@@ -129,7 +129,7 @@ impl Client {
         }
     }
 
-    /// Reads an object at an earlier revision. Only lists can do that.
+    /// Reads an object at an earlier revision through a list, because a get cannot select an exact revision.
     async fn get_past(&self, resource: &ResourceRef) -> Result<Any, Error> {
         let collection = ResourceRef::collection(resource.kind, &resource.namespace);
         let (_, found) = self.list(&collection, "", &format!("metadata.name={}", resource.name), "").await?;
@@ -260,7 +260,7 @@ impl Client {
         self.observe(question, answer).await
     }
 
-    /// Deletes an object. `how` holds the options; its `resource` is ignored.
+    /// Deletes an object. `params` holds the options; its `resource` is ignored.
     pub async fn delete(&self, resource: &ResourceRef, how: proto::DeleteRequest) -> Result<Reply, Error> {
         let options = self.options(how.options.clone().unwrap_or_default());
         let request = proto::DeleteRequest { resource: Some(resource.to_proto()), options: Some(options), ..how };
@@ -280,12 +280,12 @@ impl Client {
         self.call(request, |mut client, request| async move { client.delete_collection(request).await }).await.map(drop)
     }
 
-    /// Reads how many replicas an object has and should have.
+    /// Reads the `scale` subresource: the desired and current number of replicas.
     pub async fn scale(&self, object: &ResourceRef) -> Result<Scale, Error> {
         scale_of(&self.get(&object.clone().part("scale"), "").await?)
     }
 
-    /// Sets how many replicas an object should have. Fails if the object has changed since the scale was read.
+    /// Updates the `scale` subresource. Fails if the object has changed since `scale` was read.
     pub async fn set_scale(&self, object: &ResourceRef, scale: &Scale) -> Result<Scale, Error> {
         let json = serde_json::to_vec(scale).map_err(|error| squall_api::Error::bad_request(error.to_string()))?;
         let manifest = proto::Manifest { encoding: Some(Encoding::Json(json.into())) };
@@ -293,14 +293,13 @@ impl Client {
         scale_of(&reply.object)
     }
 
-    /// Streams the logs of a container, and follows them if asked to. `how` holds the options; its `resource` is
-    /// ignored.
+    /// Streams the logs of a container. `params` holds the options, such as `follow`; its `resource` is ignored.
     pub async fn logs(&self, pod: &ResourceRef, how: proto::LogsRequest) -> Result<Streaming<proto::LogsReply>, Error> {
         let request = proto::LogsRequest { resource: Some(pod.to_proto()), ..how };
         self.call(request, |mut client, request| async move { client.logs(request).await }).await
     }
 
-    /// Returns what pods or nodes use: those that the selectors choose, or the one that is named.
+    /// Returns the resource usage of the named pod or node, or of all that match the selectors.
     pub async fn usage(&self, of: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
         let (group, version) = (metrics::GROUP.to_owned(), metrics::VERSION.to_owned());
         let request = proto::MetricsRequest {

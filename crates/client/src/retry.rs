@@ -1,4 +1,4 @@
-//! When a refused request is sent again: as client-go's `with_retry.go` does it.
+//! Retries requests that the server rejected with a `Retry-After` delay, like client-go's `with_retry.go`.
 
 use std::time::Duration;
 
@@ -7,18 +7,17 @@ use tokio::time::Instant;
 
 use crate::error::Error;
 
-/// How often a request is sent again.
+/// The maximum number of retries.
 const MOST: usize = 10;
 
-/// Returns how long to wait before the same request may succeed, if the server has said so: with 429, or with an error of its
-/// own.
+/// Returns the retry delay that the server requested in a 429 or 5xx error.
 pub fn told(error: &squall_api::Error) -> Option<Duration> {
     let seconds = error.status.details.as_ref()?.retry_after_seconds;
     let may_pass = error.status.code == 429 || error.status.code >= 500;
     u64::try_from(seconds).ok().filter(|seconds| may_pass && *seconds > 0).map(Duration::from_secs)
 }
 
-/// Sends a request, and sends it again as long as the server asks for that and the deadline allows it.
+/// Sends a request and retries it while the server requests a retry and the deadline allows one.
 pub async fn retried<A, F>(deadline: Instant, send: impl Fn() -> F) -> Result<A, Error>
 where
     F: Future<Output = Result<A, Error>>,
@@ -56,7 +55,7 @@ mod tests {
         for (reason, seconds, wait) in [
             (Reason::TooManyRequests, 1, Some(1)),
             (Reason::TooManyRequests, 7, Some(7)),
-            // An eviction that a budget does not allow.
+            // An eviction that a `PodDisruptionBudget` forbids.
             (Reason::TooManyRequests, 0, None),
             (Reason::TooManyRequests, -1, None),
             (Reason::InternalError, 2, Some(2)),
@@ -72,7 +71,8 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_request_is_sent_again_ten_times_at_most_and_never_beyond_its_deadline() {
-        // Refusals before an answer, seconds until the deadline; how often it is sent, and whether it is answered.
+        // Columns: rejections before a success, seconds until the deadline, expected attempts, and whether the call
+        // succeeds.
         for (refusals, left, sent, is_answered) in [
             (0, 15, 1, true),
             (3, 15, 4, true),
@@ -88,8 +88,8 @@ mod tests {
                 async move { if is_refused { Err(refusal(Reason::TooManyRequests, 1).into()) } else { Ok(()) } }
             })
             .await;
-            assert_eq!((count.get(), answer.is_ok()), (sent, is_answered), "{refusals} refusals, {left} s");
-            assert_eq!(began.elapsed(), Duration::from_secs(sent - 1), "it waits as told");
+            assert_eq!((count.get(), answer.is_ok()), (sent, is_answered), "{refusals} rejections, {left} s");
+            assert_eq!(began.elapsed(), Duration::from_secs(sent - 1), "each retry waits for the requested delay");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! gRPC statuses as errors of the API.
+//! Converts gRPC statuses to API errors.
 
 use prost::Message;
 use squall_api::Error;
@@ -6,8 +6,8 @@ use squall_api::error::Reason;
 use squall_proto::meta::v1;
 use tonic::{Code, Status};
 
-/// Returns the error that an apiserver sent. A status without details comes from the transport; its code says the most
-/// likely reason.
+/// Returns the API error in a gRPC status. A status without details comes from the transport, and its code is mapped to
+/// the closest reason.
 #[must_use]
 pub fn api_error(status: &Status) -> Error {
     if let Ok(sent) = v1::Status::decode(status.details())
@@ -19,7 +19,7 @@ pub fn api_error(status: &Status) -> Error {
     match status.code() {
         Code::DeadlineExceeded | Code::Cancelled => Error::timeout(message),
         Code::Unavailable | Code::Unknown => Error::unavailable(message),
-        // Without a time: a message that is too long stays so.
+        // No retry delay, because an oversized message would fail again.
         Code::ResourceExhausted => Error::new(Reason::TooManyRequests, message.to_owned(), None),
         Code::InvalidArgument => Error::bad_request(message),
         Code::Unimplemented => Error::new(Reason::MethodNotAllowed, message.to_owned(), None),

@@ -1,5 +1,5 @@
-//! Writes that wait at the same time travel in one request, and each has its own outcome. A request costs more than most
-//! writes do.
+//! Batches concurrent writes into one request, because the overhead of a request exceeds the cost of most writes. Each
+//! write has its own outcome.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -18,27 +18,27 @@ use tonic::{Code, Request, Response, Status};
 
 use crate::bearer::Wire;
 
-/// The most that a request with several writes holds.
+/// The size limits of a batch.
 const BOUNDS: Bounds = Bounds { items: 128, bytes: 512 << 10 };
-/// The deadline of a request. Each caller has one of its own, which is shorter.
+/// The timeout of a batch request. Each caller also has its own, shorter timeout.
 const LIMIT: Duration = Duration::from_secs(15);
 
 type Answer = Result<Response<proto::ObjectReply>, Status>;
 
-/// The writes that have not been sent yet, encoded, by the number of the apiserver that they go to.
+/// The encoded writes that have not been sent yet, by apiserver index.
 #[derive(Default)]
 pub struct Together {
     waiting: Mutex<BTreeMap<usize, Arc<Batcher<Bytes, Answer>>>>,
 }
 
 impl Together {
-    /// Sends a write to an apiserver, with the others that are ready at the same time.
+    /// Sends a write to an apiserver, batched with the other writes that are ready.
     pub async fn send(&self, place: usize, client: ObjectsClient<Wire>, operation: proto::Operation) -> Answer {
         let batcher = self.waiting.lock().entry(place).or_insert_with(|| Batcher::new(BOUNDS)).clone();
         let operation: Bytes = operation.encode_to_vec().into();
         let length = operation.len();
         let answer = batcher.submit(operation, length, move |batch| send(client.clone(), batch)).await;
-        answer.unwrap_or_else(|| Err(Status::unavailable("the request was given up")))
+        answer.unwrap_or_else(|| Err(Status::unavailable("the batch request was dropped")))
     }
 }
 
@@ -47,11 +47,11 @@ async fn send(client: ObjectsClient<Wire>, batch: Vec<Pending<Bytes, Answer>>) {
         batch.into_iter().map(|pending| (pending.item, Some(pending.answer))).unzip();
     let mut answers = Answers(answers);
     let rest = receive(client, operations, &mut answers).await.err();
-    let rest = rest.unwrap_or_else(|| Status::unavailable("the answer ended early"));
+    let rest = rest.unwrap_or_else(|| Status::unavailable("the response stream ended early"));
     answers.0.iter_mut().filter_map(Option::take).for_each(|answer| drop(answer.send(Err(rest.clone()))));
 }
 
-/// The callers that have no outcome yet.
+/// The response channels of the callers that are still waiting.
 struct Answers(Vec<Option<oneshot::Sender<Answer>>>);
 
 async fn receive(mut client: ObjectsClient<Wire>, operations: Vec<Bytes>, answers: &mut Answers) -> Result<(), Status> {
@@ -78,7 +78,7 @@ fn outcome_of(outcome: Option<Outcome>) -> Answer {
     }
 }
 
-/// Sends a write in a request of its own.
+/// Sends a write in its own request.
 pub async fn alone(mut client: ObjectsClient<Wire>, request: Request<Write>) -> Answer {
     let (metadata, extensions, write) = request.into_parts();
     match write {

@@ -14,10 +14,10 @@ use crate::error::Error;
 use crate::requests::Reply;
 use crate::resource::ResourceRef;
 
-/// Called with each request after it has been answered or has failed.
+/// Called when a request has completed or failed.
 pub type Observer = Arc<dyn Fn(&Exchange<'_>) + Send + Sync>;
 
-/// A request and its answer, in terms of the REST API.
+/// A request and its response, in terms of the REST API.
 pub struct Exchange<'a> {
     /// `GET`, `POST`, `PUT`, `PATCH` or `DELETE`.
     pub verb: &'static str,
@@ -25,7 +25,7 @@ pub struct Exchange<'a> {
     pub url: String,
     /// The body of the request: an object or a patch.
     pub sent: Option<Sent>,
-    /// The objects in the answer.
+    /// The objects in the response.
     pub received: &'a [Any],
     /// The error, if the request failed.
     pub error: Option<&'a Error>,
@@ -52,7 +52,7 @@ impl Sent {
     }
 }
 
-/// A request before it is sent.
+/// The description of a request for the observer.
 pub struct Question<'a> {
     pub verb: &'static str,
     pub resource: &'a ResourceRef,
@@ -60,9 +60,9 @@ pub struct Question<'a> {
     pub sent: Option<Sent>,
 }
 
-/// An answer that contains objects.
+/// A response that contains objects.
 pub trait Answer {
-    /// Returns the objects, in the order of the answer.
+    /// Returns the objects in response order.
     fn objects(&self) -> &[Any];
 }
 
@@ -85,7 +85,7 @@ impl Answer for proto::ListReply {
 }
 
 impl Client {
-    /// Waits for an answer and reports the request to the observer, if there is one.
+    /// Awaits a response and reports the request to the observer, if there is one.
     pub(crate) async fn observe<'a, T: Answer>(
         &self,
         question: impl FnOnce() -> Question<'a>,
@@ -106,7 +106,7 @@ impl Client {
         result
     }
 
-    /// Returns the URL of a request, on the apiserver that answered it or will be tried next.
+    /// Returns the URL of a request on the apiserver that responded or that will be tried next.
     fn url(&self, question: &Question<'_>) -> String {
         let server = self.channels().into_iter().next().map(|(address, _)| address).unwrap_or_default();
         let scheme = if server.contains("://") { "" } else { "https://" };

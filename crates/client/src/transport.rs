@@ -1,14 +1,14 @@
-//! Failures on the way to an apiserver, which say nothing about the request.
+//! Transport failures, which do not reveal whether the request was applied.
 
 use tonic::{Code, Status};
 
 use crate::error::Error;
 
 pub fn no_answer() -> Status {
-    Status::deadline_exceeded("no answer in time")
+    Status::deadline_exceeded("no response before the deadline")
 }
 
-/// Whether a status comes from the connection and not from an apiserver's handler, which always sends details.
+/// Returns whether a status comes from the connection. A status from an apiserver's handler always has details.
 pub fn from_transport(status: &Status) -> bool {
     status.details().is_empty()
         && matches!(

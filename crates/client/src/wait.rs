@@ -7,7 +7,7 @@ use std::time::Duration;
 use squall_api::timing::later;
 use tokio::time::Instant;
 
-/// The timeout of a condition, long enough for a busy machine.
+/// The timeout of [`wait_for`], long enough for a busy machine.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(20);
 

@@ -1,5 +1,5 @@
-//! A watch without end. When its stream breaks, it resumes on another apiserver. When its revision is too old, it
-//! starts over with all existing objects.
+//! A watch that never ends. When its stream breaks, it resumes on another apiserver. When its revision has expired, it
+//! relists all objects.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::resource::ResourceRef;
 use crate::retry::told;
 use crate::status::api_error;
 
-/// The delays before a broken watch is retried.
+/// The bounds of the exponential backoff for reopening a watch.
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_secs(1);
 
@@ -44,19 +44,19 @@ impl Selection {
 /// An event of a watch.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
-    /// The watch starts over: an object that is not delivered before [`Event::Complete`] is gone.
+    /// A relist starts. Any object that is not delivered before [`Event::Complete`] has been deleted.
     Begin,
     /// All existing objects have been delivered, as of this revision.
     Complete(u64),
     /// The object is new or has changed, at this revision.
     Applied(Box<Object>, u64),
-    /// The object is gone or no longer selected. This is its last state, and the revision of the change.
+    /// The object was deleted or no longer matches the selectors. Holds its last state and the revision of the change.
     Deleted(Box<Object>, u64),
     /// All changes of the collection up to this revision have been delivered.
     Progress(u64),
 }
 
-/// Whether a watch may be opened later, or elsewhere.
+/// Returns whether opening the watch may succeed later or on another apiserver.
 fn may_pass(error: &squall_api::Error) -> bool {
     told(error).is_some() || matches!(error.reason(), Some(Reason::ServiceUnavailable | Reason::Timeout))
 }
@@ -67,10 +67,10 @@ pub struct Watch {
     selection: Selection,
     /// The index of the apiserver, and the stream from it.
     stream: Option<(usize, Streaming<proto::WatchReply>)>,
-    /// The revision to resume from; `None` to start over.
+    /// The revision to resume from, or `None` to relist.
     position: Option<u64>,
     pause: Duration,
-    /// The next event, which waits for the client's gate.
+    /// The next event, held until the client's gate releases it.
     held: Option<Event>,
 }
 
@@ -151,7 +151,7 @@ impl Watch {
             Err(error) if error.is(Reason::Expired) => self.position = None,
             Err(Error::Api(error)) if !may_pass(&error) => return Err(error.into()),
             Err(error) => {
-                tracing::debug!(kind = self.selection.kind.info().kind, %error, "could not open a watch");
+                tracing::debug!(kind = self.selection.kind.info().kind, %error, "failed to open a watch");
                 let asked_for = if let Error::Api(error) = &error { told(error) } else { None };
                 tokio::time::sleep(self.pause.max(asked_for.unwrap_or_default())).await;
                 self.pause = self.pause.saturating_mul(2).min(LONGEST_PAUSE);

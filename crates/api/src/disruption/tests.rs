@@ -1,4 +1,4 @@
-//! Tests of what budgets count and allow.
+//! Tests for `PodDisruptionBudget` counts and evictions.
 
 use super::*;
 use serde_json::{Value, json};
@@ -21,7 +21,7 @@ fn budget_of(spec: Value) -> PodDisruptionBudget {
 
 #[test]
 fn a_budget_counts_as_kubernetes_does() {
-    // The ready and the other pods, how many their controllers want, and the numbers expected, desired and allowed.
+    // Columns: spec, ready pods, unready pods, desired replicas, and the resulting (expected, desired, allowed).
     for (spec, ready, unready, wanted, expected) in [
         (json!({"minAvailable": 2}), 3, 1, 9, (4, 2, 1)),
         (json!({"minAvailable": 0}), 1, 0, 0, (1, 0, 1)),
@@ -31,9 +31,9 @@ fn a_budget_counts_as_kubernetes_does() {
         (json!({"maxUnavailable": 2}), 3, 1, 4, (4, 2, 1)),
         (json!({"maxUnavailable": "100%"}), 3, 1, 4, (4, 0, 3)),
         (json!({"maxUnavailable": 9}), 3, 0, 3, (3, 0, 3)),
-        // Of one unready replica, none may go by the budget.
+        // A single unready replica allows no disruption.
         (json!({"maxUnavailable": 1}), 0, 1, 1, (1, 0, 0)),
-        // Pods without a controller: nobody wants them.
+        // Pods without a controller are not expected.
         (json!({"maxUnavailable": 1}), 3, 0, 0, (0, 0, 0)),
         (json!({"minAvailable": "10%"}), 3, 0, 0, (0, 0, 0)),
         // Without a limit, nothing is allowed.
@@ -78,7 +78,7 @@ fn the_scales_of_controllers_add_up() {
         }));
         pod
     };
-    // Two ReplicaSets of one Deployment, a StatefulSet, one that is gone, and a Job.
+    // Two ReplicaSets of one Deployment, a StatefulSet, a deleted controller and a Job.
     let find = |_: &str, owner: &OwnerReference| match owner.uid.as_str() {
         "old" | "new" => Ok(Some(Scale { uid: "deployment".to_owned(), replicas: 5 })),
         "set" => Ok(Some(Scale { uid: "set".to_owned(), replicas: 2 })),
@@ -109,7 +109,7 @@ fn an_eviction_goes_by_the_status_of_the_budget() {
     };
     let said = |reason: &str, message: &str| json!({"conditions": [{"type": ALLOWED, "status": "False", "reason": reason, "message": message}]});
     let always = json!({"unhealthyPodEvictionPolicy": "AlwaysAllow"});
-    // Whether the pod is ready; what is left of the budget, nothing taken from it, or the cause of the refusal.
+    // The result is the remaining disruptions, `None` if the budget is not consumed, or the cause of the rejection.
     for (spec, status, is_ready, expected) in [
         (json!({}), status(2, 3, 1), true, Ok(Some(1))),
         (json!({}), status(1, 3, 2), true, Ok(Some(0))),
@@ -135,7 +135,7 @@ fn an_eviction_goes_by_the_status_of_the_budget() {
             (Ok(Some(charged)), Ok(Some(left))) => {
                 assert_eq!(charged.disruptions_allowed, left, "{status}");
                 assert!(charged.disrupted_pods.contains_key("a"));
-                assert_eq!(charged.conditions.len(), usize::from(left == 0), "the last one changes the condition");
+                assert_eq!(charged.conditions.len(), usize::from(left == 0), "the last allowed eviction changes the condition");
             }
             (Ok(None), Ok(None)) => {}
             (Err(error), Err(cause)) => {
@@ -153,6 +153,6 @@ fn a_budget_that_cannot_be_computed_allows_nothing_and_says_why() {
     let mut before = budget_of(json!({"maxUnavailable": 1}));
     before.status.disruptions_allowed = 3;
     let status = failed(&before, "found no controllers for pod \"a\"".to_owned(), NOW);
-    assert_eq!((status.disruptions_allowed, status.observed_generation), (0, 0), "it is not observed");
+    assert_eq!((status.disruptions_allowed, status.observed_generation), (0, 0), "observedGeneration is unchanged");
     assert_eq!((status.conditions[0].reason.as_str(), status.conditions[0].status.as_str()), (SYNC_FAILED, "False"));
 }

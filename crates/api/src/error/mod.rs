@@ -13,7 +13,7 @@ pub use reason::Reason;
 /// Why an API call failed, as Kubernetes reports it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Error {
-    /// The answer to the client: message, reason, details, code.
+    /// The response to the client: message, reason, details and code.
     pub status: Box<Status>,
 }
 

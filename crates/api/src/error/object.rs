@@ -28,7 +28,7 @@ impl Error {
         Self::new(Reason::Conflict, message, Some(resource_details(kind, name)))
     }
 
-    /// The definition of the kind is being deleted, so no new objects are taken.
+    /// The kind's `CustomResourceDefinition` is being deleted, so no new objects are accepted.
     #[must_use]
     pub fn terminating_definition(kind: Kind) -> Self {
         let message = "create not allowed while custom resource definition is terminating";
@@ -69,12 +69,12 @@ impl Error {
         Self::new(Reason::Invalid, format!("{qualified} {name:?} is invalid: {text}"), Some(details))
     }
 
-    /// A part of an object that the kind does not have, such as `pods/resize`.
+    /// A subresource that the kind does not have, such as `pods/resize`.
     #[must_use]
     pub fn no_such_part(kind: Kind, name: &str, part: &str) -> Self {
         let plural = kind.info().plural_group();
         let why = match part {
-            "token" => ": there are no tokens here, users are known by their certificates",
+            "token" => ": tokens are not supported here; users authenticate with certificates",
             "ephemeralcontainers" | "resize" => ": simulated containers cannot be changed while they run",
             _ => "",
         };

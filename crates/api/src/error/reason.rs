@@ -1,6 +1,6 @@
-//! Kubernetes' reasons of an error, with their HTTP codes.
+//! The `reason` values of Kubernetes errors, with their HTTP status codes.
 
-/// Kubernetes' reasons that our server uses.
+/// The Kubernetes error reasons that Squall's apiserver uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reason {
     /// The object does not exist.

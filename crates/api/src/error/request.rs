@@ -13,8 +13,8 @@ impl Error {
         Self::new(Reason::BadRequest, message.into(), None)
     }
 
-    /// The caller lacks a permission: `pods "x" is forbidden: User "eve" cannot ...`. `resource` is empty for a path
-    /// that is not an object's.
+    /// The caller lacks a permission: `pods "x" is forbidden: User "eve" cannot ...`. `resource` is empty for a
+    /// non-resource path.
     #[must_use]
     pub fn refused(group: &str, resource: &str, name: &str, detail: &str) -> Self {
         let qualified = if group.is_empty() { resource.to_owned() } else { format!("{resource}.{group}") };
@@ -71,13 +71,13 @@ impl Error {
         Self::with_code(414, format!("the URL is too long: limit is {limit} bytes"))
     }
 
-    /// Headers that are longer or more than the server accepts.
+    /// Headers that exceed the server's size or count limit.
     #[must_use]
     pub fn headers_too_large(bytes: usize, count: usize) -> Self {
         Self::with_code(431, format!("the request headers are too large: limit is {bytes} bytes in {count} headers"))
     }
 
-    /// An error that Kubernetes has no reason for.
+    /// Creates an error with an HTTP code for which Kubernetes defines no reason.
     fn with_code(code: i32, message: String) -> Self {
         let mut error = Self::new(Reason::BadRequest, message, None);
         error.status.reason.clear();
@@ -132,7 +132,7 @@ impl Error {
         Self::new(Reason::Expired, message, None)
     }
 
-    /// A list that cannot be continued at its revision. With this token, it can continue with the current objects.
+    /// A paginated list whose revision has expired. The client can use `token` to continue at the current revision.
     #[must_use]
     pub fn expired_continue(token: &str) -> Self {
         let message = "The provided continue parameter is too old to display a consistent list result. You can start a new list \

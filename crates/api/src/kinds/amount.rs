@@ -1,4 +1,4 @@
-//! Amounts that are a number or a percentage of some whole.
+//! `IntOrString` values that hold a number or a percentage.
 
 use squall_proto::intstr::IntOrString;
 

@@ -1,10 +1,11 @@
-//! The two versions of a HorizontalPodAutoscaler. The first one knows the load of processors only: it keeps the rest in
-//! annotations, so that nothing is lost on the way there and back (Kubernetes: `pkg/apis/autoscaling/v1/conversion.go`).
+//! Converts a HorizontalPodAutoscaler between `v1` and `v2`. `v1` has fields only for CPU utilization and stores
+//! everything else in annotations, so that a round trip is lossless (Kubernetes:
+//! `pkg/apis/autoscaling/v1/conversion.go`).
 
 use serde_json::{Map, Value, json};
 
 type Fields = Map<String, Value>;
-/// Fields by their path in the second version and their name in the first.
+/// Pairs of a field's path in `v2` and its name in `v1`.
 type Names = &'static [(&'static str, &'static str)];
 
 const METRICS: &str = "autoscaling.alpha.kubernetes.io/metrics";
@@ -12,7 +13,7 @@ const CURRENT_METRICS: &str = "autoscaling.alpha.kubernetes.io/current-metrics";
 const BEHAVIOR: &str = "autoscaling.alpha.kubernetes.io/behavior";
 const CONDITIONS: &str = "autoscaling.alpha.kubernetes.io/conditions";
 
-/// The part of a metric with the wanted or the current value.
+/// The part of a metric that holds the target or the current value.
 #[derive(Clone, Copy)]
 enum Side {
     Target,
@@ -28,8 +29,7 @@ impl Side {
     }
 }
 
-/// The fields of each type of metric: their path in the second version, and their name in the first. `*` is `target` or
-/// `current`.
+/// The fields of each metric type, as the path in `v2` and the name in `v1`. `*` stands for `target` or `current`.
 const TYPES: [(&str, Names); 5] = [
     (
         "resource",
@@ -66,7 +66,7 @@ const TYPES: [(&str, Names); 5] = [
     ),
 ];
 
-/// Brings the fields of an autoscaler from the second version to the first.
+/// Converts the fields of an autoscaler from `v2` to `v1`.
 pub fn to_first_version(fields: &mut Fields) {
     let metrics = taken(fields, "spec", "metrics");
     let (load, others): (Vec<Value>, Vec<Value>) =
@@ -82,13 +82,13 @@ pub fn to_first_version(fields: &mut Fields) {
     note(fields, METRICS, &first(&others, Side::Target));
     note(fields, CURRENT_METRICS, &first(&current, Side::Current));
     let behavior = taken(fields, "spec", "behavior");
-    // Kubernetes writes the names of Go's fields here.
+    // Kubernetes uses the Go field names here.
     note(fields, BEHAVIOR, &renamed(behavior, &|name| with_first(name, char::to_ascii_uppercase)));
     let conditions = taken(fields, "status", "conditions");
     note(fields, CONDITIONS, &conditions);
 }
 
-/// Brings the fields of an autoscaler from the first version to the second.
+/// Converts the fields of an autoscaler from `v1` to `v2`.
 pub fn from_first_version(fields: &mut Fields) {
     let second = |metrics: Value, side| list(metrics).map(move |metric| in_second(&metric, side)).collect::<Vec<_>>();
     let mut metrics = second(noted(fields, METRICS), Side::Target);
@@ -116,13 +116,13 @@ pub fn from_first_version(fields: &mut Fields) {
     }
 }
 
-/// Returns the percentage of a metric that the first version has a field for.
+/// Returns the CPU utilization of a metric, which is the only value that `v1` has a field for.
 fn percentage(metric: &Value, side: Side) -> Option<&Value> {
     let resource = metric.get("resource").filter(|resource| resource["name"] == "cpu")?;
     resource.get(side.name())?.get("averageUtilization").filter(|percentage| percentage.is_number())
 }
 
-/// Returns a metric's type, its fields in either version, and the names of these fields.
+/// Returns a metric's type, its source object in either version, and the field name mapping of that type.
 fn source(metric: &Value) -> Option<(&'static str, &Value, Names)> {
     TYPES
         .iter()
@@ -183,7 +183,7 @@ fn insert(fields: &mut Fields, part: &str, name: &str, value: Value) {
     }
 }
 
-/// Keeps a value in an annotation.
+/// Stores a value in an annotation.
 fn note(fields: &mut Fields, annotation: &str, value: &Value) {
     let Some(metadata) = fields.get_mut("metadata").and_then(Value::as_object_mut) else { return };
     if !is_nothing(value)
@@ -193,7 +193,7 @@ fn note(fields: &mut Fields, annotation: &str, value: &Value) {
     }
 }
 
-/// Takes a value out of its annotation. Kubernetes ignores what cannot be read.
+/// Removes an annotation and parses its value. Like Kubernetes, ignores a malformed value.
 fn noted(fields: &mut Fields, annotation: &str) -> Value {
     let annotations = fields.get_mut("metadata").and_then(|metadata| metadata.get_mut("annotations"));
     let text = annotations.and_then(Value::as_object_mut).and_then(|annotations| annotations.remove(annotation));

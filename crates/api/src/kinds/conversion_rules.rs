@@ -1,4 +1,4 @@
-//! The rules for the conversion between the versions of a custom kind, with Kubernetes' messages.
+//! Validates the conversion settings of a `CustomResourceDefinition`, with Kubernetes' messages.
 
 use std::collections::BTreeSet;
 
@@ -7,10 +7,10 @@ use squall_proto::apiextensions::v1::{CustomResourceConversion, WebhookClientCon
 use super::definition_rules::validate_label;
 use crate::field::{Errors, Path};
 
-/// Checks how objects get from one version to another.
+/// Validates `spec.conversion`.
 pub(super) fn validate_conversion(conversion: &CustomResourceConversion, path: &Path, errors: &mut Errors) {
     errors.required_one_of(&path.child("strategy"), &conversion.strategy, &["None", "Webhook"]);
-    // Kubernetes names the fields as in its own form of the object.
+    // Kubernetes reports the field names of its internal type.
     let (client, versions) = (path.child("webhookClientConfig"), path.child("conversionReviewVersions"));
     let webhook = conversion.webhook.as_ref();
     if conversion.strategy != "Webhook" {

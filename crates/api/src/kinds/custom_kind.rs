@@ -1,8 +1,8 @@
-//! Kinds that users define, as values of the same type as the built-in ones.
+//! Custom resource kinds, represented by the same type as built-in kinds.
 //!
-//! A custom kind is known by its group, version, names and scope. There is one value for each such combination in a
-//! process, so that a kind stays a small thing to copy and compare. It says nothing about the schema, which changes:
-//! see `definition`.
+//! A custom kind is identified by its group, version, names and scope. Each such combination is interned once per
+//! process, so that a kind is cheap to copy and compare. The schema can change and is not part of the kind; see
+//! `definition`.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -13,7 +13,7 @@ use parking_lot::RwLock;
 use super::{KindInfo, Scope};
 use crate::names;
 
-/// The most custom kinds that a process knows in its life. Each takes a few hundred bytes for good.
+/// The maximum number of custom kinds that a process interns. Each permanently takes a few hundred bytes.
 const MOST: usize = 65_536;
 
 /// A custom kind.
@@ -40,7 +40,7 @@ pub struct CustomName {
 static KNOWN: LazyLock<RwLock<BTreeMap<CustomName, CustomKind>>> = LazyLock::new(RwLock::default);
 
 impl CustomKind {
-    /// Returns the kind of this name; `None` if this process knows too many kinds.
+    /// Interns the kind with this name. Returns `None` if the limit of custom kinds is reached.
     #[must_use]
     pub fn of(name: &CustomName) -> Option<Self> {
         if let Some(known) = KNOWN.read().get(name) {
@@ -59,7 +59,7 @@ impl CustomKind {
         self.0
     }
 
-    /// Returns the kind in another version; `None` if this process knows too many kinds.
+    /// Returns the same kind in another version, or `None` if the limit of custom kinds is reached.
     #[must_use]
     pub fn in_version(self, version: &str) -> Option<Self> {
         let KindInfo { group, kind, plural, singular, .. } = *self.0;

@@ -1,4 +1,4 @@
-//! Objects of custom kinds: JSON with typed metadata, and the rules of a version of their definition.
+//! Custom resources: JSON with typed metadata, validated against one version of their `CustomResourceDefinition`.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::structural::{
 };
 use crate::warnings::Warnings;
 
-/// How deep the fields of an object may nest. JSON is read to 127 levels, and its owners are recorded in a few more.
+/// The maximum nesting depth of an object. The JSON parser allows 127 levels, and `managedFields` adds a few levels.
 const MAX_DEPTH: usize = 100;
 
 fn is_deeper(value: &Value, levels: usize) -> bool {
@@ -32,11 +32,11 @@ fn is_deeper(value: &Value, levels: usize) -> bool {
     }
 }
 
-/// Kubernetes' words for rules that were not checked because of other errors.
+/// Kubernetes' message for validation rules that were skipped because of other errors.
 const UNCHECKED: &str = "some validation rules were not checked because the object was invalid; correct the existing \
                          errors to complete validation";
 
-/// The names of the fields that are kept apart from the others.
+/// The top-level fields that are not stored in `fields`.
 const APART: [&str; 3] = ["apiVersion", "kind", "metadata"];
 
 /// An object of a custom kind.
@@ -46,16 +46,16 @@ pub struct CustomObject {
     metadata: ObjectMeta,
     /// All other fields.
     fields: Map<String, Value>,
-    /// The rules for the object. Without them, everything is allowed.
+    /// The definition's version that applies to the object. If it is `None`, nothing is validated.
     version: Option<Arc<Version>>,
-    /// Whether some defaults were too long to be filled in.
+    /// Whether some defaults were not applied because they exceeded the size limit.
     lacks_defaults: bool,
-    /// The version that an object of the store was stored with; empty for one that is not from there, and for one that
-    /// an earlier release stored.
+    /// The API version in which the object was stored. Empty if the object is not from the store, or if an earlier
+    /// release stored it.
     stored_in: String,
 }
 
-/// Objects are equal if they say the same, whatever the rules are.
+/// Objects are equal if their content is equal, regardless of the attached version.
 impl PartialEq for CustomObject {
     fn eq(&self, other: &Self) -> bool {
         self.kind == other.kind && self.metadata == other.metadata && self.fields == other.fields
@@ -96,7 +96,7 @@ impl CustomObject {
         Ok(Self { kind, metadata, fields, version: None, lacks_defaults: false, stored_in: String::new() })
     }
 
-    /// Decodes a stored object. The error says why it cannot be.
+    /// Decodes a stored object.
     pub fn decode(kind: CustomKind, bytes: &[u8]) -> Result<Self, String> {
         let Wire { metadata, json, version } = Wire::decode(bytes).map_err(|error| error.to_string())?;
         let fields = match json.as_ref() {
@@ -107,7 +107,7 @@ impl CustomObject {
         Ok(Self { kind, metadata, fields, version: None, lacks_defaults: false, stored_in: version })
     }
 
-    /// Checks that the bytes are an object of some custom kind, and returns its metadata.
+    /// Checks that the bytes are a valid custom object of any kind, and returns its metadata.
     pub fn metadata_of(bytes: &[u8]) -> Result<ObjectMeta, String> {
         let Wire { metadata, json, .. } = Wire::decode(bytes).map_err(|error| error.to_string())?;
         if !json.is_empty() {
@@ -116,7 +116,7 @@ impl CustomObject {
         Ok(metadata.unwrap_or_default())
     }
 
-    /// Encodes the object, in a buffer of the right size.
+    /// Encodes the object into a buffer of the exact size.
     #[must_use]
     pub fn to_protobuf(&self) -> Vec<u8> {
         let json =
@@ -131,26 +131,27 @@ impl CustomObject {
         self.kind
     }
 
-    /// Returns the rules for the object, if they are known.
+    /// Returns the definition's version that applies to the object, if it is known.
     #[must_use]
     pub fn version(&self) -> Option<&Arc<Version>> {
         self.version.as_ref()
     }
 
-    /// Gives the object the rules of a version of its kind, and the kind of that version. A field that is left out gets
-    /// its default, as it does when Kubernetes reads a stored object.
+    /// Attaches `version` to the object and switches to that version's kind. Missing fields get their defaults, as when
+    /// Kubernetes reads a stored object.
     pub fn follow(&mut self, version: &Arc<Version>) {
         self.kind = version.kind();
         self.version = Some(version.clone());
-        // A schema may have lost fields, and got defaults, since the object was stored.
+        // The schema may have lost fields or gained defaults since the object was stored.
         self.on_fields(|value| drop(prune(value, version.schema(), Root::Resource)));
         if version.has_defaults() {
             self.set_defaults();
         }
     }
 
-    /// Gives an object of the store the rules of a version, as [`Self::follow`] does. If it was stored in another one,
-    /// and a service converts between them, it stays whole in its own version, without rules, until it is converted.
+    /// Attaches `version` to a stored object, like [`Self::attach_version`]. If the object was stored in another
+    /// version and the kind has a conversion webhook, the object stays unchanged in its stored version, with no version
+    /// attached, until it is converted.
     pub(super) fn read_by(&mut self, version: &Arc<Version>) -> Result<(), String> {
         let own = match (version.webhook(), self.stored_in.as_str()) {
             (None, _) => version.kind().info().version,
@@ -161,28 +162,28 @@ impl CustomObject {
             self.follow(version);
             return Ok(());
         }
-        self.kind = version.kind().in_version(own).ok_or("this process has seen too many kinds; restart it")?;
+        self.kind = version.kind().in_version(own).ok_or("this process has reached its limit of custom kinds; restart it")?;
         self.version = None;
         Ok(())
     }
 
-    /// Notes the version that an object was stored with before it was converted.
+    /// Records the version in which the object was stored before its conversion.
     pub(super) fn set_stored_in(&mut self, version: &str) {
         version.clone_into(&mut self.stored_in);
     }
 
-    /// Whether a write would store the object, even unchanged, in another version than it has in the store.
+    /// Returns whether a write would store the object in a different version, even if the object is unchanged.
     pub(super) fn is_outdated(&self) -> bool {
         self.version.as_ref().is_some_and(|version| version.is_outdated(&self.stored_in))
     }
 
-    /// Returns the value of a field besides the metadata.
+    /// Returns a top-level field other than the metadata.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Value> {
         self.fields.get(name)
     }
 
-    /// Returns all fields besides the metadata, for changes.
+    /// Returns all fields except the metadata, mutably.
     pub fn fields_mut(&mut self) -> &mut Map<String, Value> {
         &mut self.fields
     }
@@ -213,7 +214,7 @@ impl CustomObject {
         self.lacks_defaults = lacks_defaults;
     }
 
-    /// The whole object as JSON, as its schema sees it.
+    /// Returns the whole object as JSON, for validation against its schema.
     fn whole(&self) -> Value {
         let info = self.kind.info();
         let mut fields = self.fields.clone();
@@ -226,11 +227,11 @@ impl CustomObject {
     fn check(&self, old: Option<&Self>, errors: &mut Errors) {
         let Some(version) = &self.version else { return };
         if self.fields.values().any(|value| is_deeper(value, MAX_DEPTH)) {
-            // A deeper one could not be read back from the store.
+            // A deeper object could not be read back from the store.
             return errors.invalid(&Path::default(), &"", &format!("must not nest more than {MAX_DEPTH} levels deep"));
         }
         if self.lacks_defaults {
-            return errors.invalid(&Path::default(), &"", &format!("its defaults take more than {MAX_FILLED} bytes"));
+            return errors.invalid(&Path::default(), &"", &format!("the defaults take more than {MAX_FILLED} bytes"));
         }
         let (value, old) = (self.whole(), old.map(Self::whole));
         check_change(&value, old.as_ref(), version.schema(), &Path::default(), errors);
@@ -240,7 +241,7 @@ impl CustomObject {
         if let Some(old) = &old {
             check_lists(old, version.schema(), &Path::default(), &mut before);
         }
-        // Kubernetes: an object that had such elements before may keep them.
+        // As in Kubernetes, an object that already had duplicate list elements may keep them.
         if before.is_empty() {
             errors.append(repeated);
         }
@@ -288,7 +289,8 @@ impl CustomObject {
         }
     }
 
-    /// Kubernetes: unlike other kinds, a custom one takes no labels and annotations with a status.
+    /// As in Kubernetes, a status update of a custom resource cannot change labels or annotations, unlike for other
+    /// kinds.
     pub(super) fn prepare_status_update(&mut self, old: &Self) -> StatusUpdate {
         if !self.has_status() {
             return StatusUpdate::Unsupported;
@@ -321,11 +323,11 @@ impl CustomObject {
     }
 
     pub(super) fn replicas_mut(&mut self) -> Option<&mut Option<i32>> {
-        // The number is JSON here: see `scale`.
+        // The replica count is untyped JSON here; see `scale`.
         None
     }
 
-    /// Returns the cells of the object's row: those of its version's columns, or of the columns that every kind has.
+    /// Returns the cells of the object's row: the printer columns of its version, or else the default columns.
     pub(super) fn row(&self, now: Timestamp) -> Vec<String> {
         let name = self.metadata.name.clone();
         match self.version.as_ref().filter(|version| !version.columns().is_empty()) {
@@ -340,8 +342,8 @@ impl CustomObject {
 }
 
 impl Object {
-    /// Gives an object from the store the rules of a version of its kind. One that a service has to convert first keeps
-    /// the version that it is stored in, which is that of its kind, and has no rules.
+    /// Attaches `version` to an object from the store. An object that needs webhook conversion first keeps the kind of
+    /// its stored version and gets no version attached.
     pub fn read_by(&mut self, version: Option<&Arc<Version>>) -> Result<(), String> {
         match (self, version) {
             (Self::Custom(object), Some(version)) => object.read_by(version),
@@ -349,14 +351,14 @@ impl Object {
         }
     }
 
-    /// Notes the version that an object of a custom kind was stored in before it was converted.
+    /// Records the version in which a custom resource was stored before its conversion.
     pub fn set_stored_in(&mut self, version: &str) {
         if let Self::Custom(object) = self {
             object.set_stored_in(version);
         }
     }
 
-    /// Whether the store has the object in an earlier version than it would get by a write.
+    /// Returns whether the object is stored in a different version than a write would use.
     #[must_use]
     pub fn is_outdated(&self) -> bool {
         matches!(self, Self::Custom(object) if object.is_outdated())
@@ -410,10 +412,10 @@ mod tests {
         assert!(CustomObject::decode(object.kind(), &[1, 2, 3]).is_err());
     }
 
-    /// How the versions are converted, which ones have been stored, that of an object, and what it has.
+    /// The conversion strategy, the definition's stored versions, the object's stored version, and its spec.
     type Stored<'a> = (&'a str, &'a [&'a str], &'a str, &'a Value);
 
-    /// The rules of v2, which is the stored version now.
+    /// Returns v2, which is the current storage version.
     fn second(strategy: &str, stored: &[&str]) -> Arc<Version> {
         let version = |name: &str, field: &str| {
             let spec = json!({"type": "object", "properties": {field: {"type": "string"}}});
@@ -433,7 +435,7 @@ mod tests {
     fn an_object_is_read_in_the_version_that_it_was_stored_in() {
         let (host, address, nothing) = (json!({"host": "a"}), json!({"address": "a:80"}), json!({}));
         let both = ["v1", "v2"];
-        // Each with the version in which it is read, what it has there, and whether a write moves it.
+        // Columns: the stored object, the version in which it is read, its spec there, and whether a write migrates it.
         let table: [(Stored<'_>, &str, &Value, bool); 8] = [
             (("Webhook", &both, "v1", &host), "v1", &host, true),
             (("Webhook", &both, "v2", &address), "v2", &address, false),
@@ -442,7 +444,7 @@ mod tests {
             (("Webhook", &both, "", &host), "v1", &host, true),
             (("Webhook", &both, "", &address), "v2", &address, true),
             (("Webhook", &["v2"], "", &address), "v2", &address, false),
-            // Nothing converts: the form is that of the version that is asked for.
+            // Without a webhook, the object is read in the requested version.
             (("None", &both, "v1", &host), "v2", &nothing, true),
             (("None", &["v2"], "", &address), "v2", &address, false),
         ];
@@ -454,7 +456,7 @@ mod tests {
             object.read_by(&version).unwrap();
             let case = format!("{strategy} {stored:?} {own:?} {spec}");
             assert_eq!((object.kind.info().version, object.field("spec")), (read_in, Some(found)), "{case}");
-            // Once it is converted, it has the rules of the version that is written.
+            // After conversion, the object has the storage version attached.
             object.follow(&version);
             assert_eq!(object.is_outdated(), moves, "{case}");
             assert_eq!(Wire::decode(object.to_protobuf().as_slice()).unwrap().version, "v2", "{case}");

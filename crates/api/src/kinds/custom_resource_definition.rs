@@ -1,4 +1,4 @@
-//! CustomResourceDefinition: its rules and table columns. `definition_rules` has the rules of its spec.
+//! CustomResourceDefinition: its rules and table columns. Its spec is validated in `definition_rules`.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use crate::table::{Column, narrow};
 use crate::warnings::Warnings;
 use crate::{names, structural};
 
-/// The finalizer of a deleted definition. It holds the definition until a controller has deleted its objects.
+/// The finalizer that keeps a deleted definition until a controller has deleted its custom resources.
 pub const CUSTOM_RESOURCE_CLEANUP: &str = "customresourcecleanup.apiextensions.k8s.io";
 
 /// Whether a condition of a definition is true.
@@ -37,7 +37,7 @@ pub fn condition(name: &str, status: &str, reason: &str, message: &str) -> Custo
     }
 }
 
-/// Sets a condition of a definition. One whose status stays the same keeps the time of its last transition.
+/// Sets a condition of a definition. The last transition time changes only if the status changes.
 pub fn set_condition(
     definition: &mut CustomResourceDefinition,
     mut condition: CustomResourceDefinitionCondition,
@@ -55,7 +55,7 @@ pub fn set_condition(
     }
 }
 
-/// The version that objects are stored in is recorded, because there may be objects in it from then on.
+/// Adds the storage version to `status.storedVersions`, because objects may now be stored in it.
 fn record_storage_version(definition: &mut CustomResourceDefinition) {
     let Some(stored) = definition.spec.versions.iter().find(|version| version.storage) else { return };
     if !definition.status.stored_versions.contains(&stored.name) {
@@ -63,7 +63,7 @@ fn record_storage_version(definition: &mut CustomResourceDefinition) {
     }
 }
 
-/// Returns the formats in the schemas of a definition that nothing checks.
+/// Returns the unrecognized `format` values in the schemas of a definition.
 fn unrecognized_formats(definition: &CustomResourceDefinition) -> BTreeSet<String> {
     let schemas =
         definition.spec.versions.iter().filter_map(|version| version.schema.as_ref()?.open_apiv3_schema.as_ref());

@@ -1,4 +1,4 @@
-//! Rules that config maps and secrets share: valid keys, limited size, and data that can be made immutable.
+//! Validation shared by ConfigMaps and Secrets: keys, total size and immutability.
 
 use crate::field::{Errors, Path};
 
@@ -45,7 +45,7 @@ pub(super) fn validate_size(bytes: usize, errors: &mut Errors) {
     }
 }
 
-/// Rejects changes of immutable data: `changed` says for each field whether it has changed.
+/// Rejects changes to an immutable object. `changed` lists each data field and whether it has changed.
 pub(super) fn validate_fixed(was: Option<bool>, is: Option<bool>, changed: &[(&str, bool)], errors: &mut Errors) {
     const DETAIL: &str = "field is immutable when `immutable` is set";
     if was != Some(true) {

@@ -1,4 +1,4 @@
-//! A custom resource definition, compiled: the versions of its kind with their rules.
+//! A compiled `CustomResourceDefinition`: the versions of its kind, with their schemas and settings.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -46,10 +46,10 @@ pub struct Version {
     has_status: bool,
     scale: Option<CustomResourceSubresourceScale>,
     columns: Vec<PrinterColumn>,
-    /// The paths by which field selectors can choose, without their leading dot.
+    /// The paths that field selectors can use, without their leading dot.
     selectable: BTreeSet<String>,
     is_terminating: bool,
-    /// The service that converts between the versions, if that takes more than another `apiVersion`.
+    /// The conversion webhook, if conversion needs more than a change of `apiVersion`.
     webhook: Option<Arc<WebhookConversion>>,
     storage_history: Arc<StorageHistory>,
 }
@@ -57,9 +57,9 @@ pub struct Version {
 /// The versions in which the objects of a kind are stored.
 #[derive(Debug, Default)]
 struct StorageHistory {
-    /// That of every write from now on.
+    /// The current storage version.
     present: &'static str,
-    /// All in which there may be objects, the oldest first.
+    /// All versions in which objects may be stored, oldest first.
     all: Vec<(&'static str, Arc<Schema>)>,
 }
 
@@ -82,7 +82,7 @@ impl StorageHistory {
 pub struct PrinterColumn {
     /// The column as it was defined.
     pub column: CustomResourceColumnDefinition,
-    /// `None` for a path that is refused today: its cells are empty.
+    /// `None` if the path is no longer accepted. The column's cells are then empty.
     path: Option<jsonpath::Path>,
 }
 
@@ -168,24 +168,24 @@ impl Definition {
         self.is_namespaced
     }
 
-    /// Whether clients can use the kind.
+    /// Returns whether the definition has the `Established` condition.
     #[must_use]
     pub fn is_established(&self) -> bool {
         self.is_established
     }
 
-    /// Returns the version of this name, if clients can use it.
+    /// Returns the version with this name if it is served.
     #[must_use]
     pub fn version(&self, name: &str) -> Option<&Arc<Version>> {
         self.served().find(|version| version.kind.info().version == name)
     }
 
-    /// Returns the versions that clients can use, in the order of their definition.
+    /// Returns the served versions in the order of their definition.
     pub fn served(&self) -> impl Iterator<Item = &Arc<Version>> {
         self.versions.iter().filter(|version| version.served)
     }
 
-    /// Returns the version of this name, even if clients cannot use it: objects may be stored in it.
+    /// Returns the version with this name even if it is not served, because objects may be stored in it.
     #[must_use]
     pub fn any_version(&self, name: &str) -> Option<&Arc<Version>> {
         self.versions.iter().find(|version| version.kind.info().version == name)
@@ -208,7 +208,7 @@ impl Version {
         let schema = version.schema.as_ref().and_then(|schema| schema.open_apiv3_schema.as_ref());
         let schema = structural::compile(schema.ok_or("there is no schema")?)?;
         let parts = version.subresources.as_ref();
-        let kind = CustomKind::of(name).ok_or("this process has seen too many kinds; restart it")?;
+        let kind = CustomKind::of(name).ok_or("this process has reached its limit of custom kinds; restart it")?;
         let warning = || format!("{}/{} {} is deprecated", name.group, name.version, name.kind);
         Ok(Self {
             kind,
@@ -233,20 +233,20 @@ impl Version {
         })
     }
 
-    /// Returns the service that converts between the versions of the kind, if there is one.
+    /// Returns the conversion webhook, if there is one.
     #[must_use]
     pub fn webhook(&self) -> Option<&Arc<WebhookConversion>> {
         self.webhook.as_ref()
     }
 
-    /// Returns the version that is stored with an object in this one. Without a service, all versions have the same
-    /// form.
+    /// Returns the version name to store with an object of this version. Without a conversion webhook, all versions
+    /// have the same format, so this is the storage version.
     pub(super) fn written_as(&self) -> &'static str {
         if self.webhook.is_some() { self.kind.info().version } else { self.storage_history.present }
     }
 
-    /// Returns the version of an object that an earlier release stored without one: the oldest that knows the most of
-    /// its fields.
+    /// Guesses the version of an object that an earlier release stored without a version: the oldest version whose
+    /// schema has the most of the object's fields.
     pub(super) fn origin(&self, fields: &Map<String, Value>) -> &'static str {
         let unknown = |(_, schema): &&(&'static str, Arc<Schema>)| {
             structural::prune(&mut Value::Object(fields.clone()), schema, Root::Resource).len()
@@ -258,7 +258,7 @@ impl Version {
         }
     }
 
-    /// Whether a write would store an object in another version than the one that it was stored with; empty for none.
+    /// Returns whether a write would store an object in a version other than `stored`. An empty `stored` means unknown.
     pub(super) fn is_outdated(&self, stored: &str) -> bool {
         match stored {
             "" => self.storage_history.all.len() > 1,
@@ -284,7 +284,7 @@ impl Version {
         self.revision
     }
 
-    /// Returns how good the version is among those of its kind.
+    /// Returns the priority of this version among the versions of its kind.
     #[must_use]
     pub fn rank(&self) -> Rank<'static> {
         version_rank(self.kind.info().version)
@@ -302,37 +302,37 @@ impl Version {
         &self.schema
     }
 
-    /// Whether a field that is left out may get a value.
+    /// Returns whether the schema has any defaults.
     #[must_use]
     pub fn has_defaults(&self) -> bool {
         self.has_defaults
     }
 
-    /// Whether objects have a status of their own.
+    /// Returns whether the version has the `status` subresource.
     #[must_use]
     pub fn has_status(&self) -> bool {
         self.has_status
     }
 
-    /// Returns the places of the numbers of replicas, if the kind has a scale.
+    /// Returns the field paths of the `scale` subresource, if the version has one.
     #[must_use]
     pub fn scale(&self) -> Option<&CustomResourceSubresourceScale> {
         self.scale.as_ref()
     }
 
-    /// Returns the columns of the kind's table after the name; empty for the columns that every kind has.
+    /// Returns the printer columns that follow the name. If this is empty, the default columns apply.
     #[must_use]
     pub fn columns(&self) -> &[PrinterColumn] {
         &self.columns
     }
 
-    /// Whether field selectors can choose by this field.
+    /// Returns whether field selectors can use this field.
     #[must_use]
     pub fn can_select(&self, field: &str) -> bool {
         self.selectable.contains(field)
     }
 
-    /// Whether the definition is being deleted, so that no new objects are taken.
+    /// Returns whether the definition is being deleted, in which case no new objects are accepted.
     #[must_use]
     pub fn is_terminating(&self) -> bool {
         self.is_terminating
@@ -342,8 +342,7 @@ impl Version {
 /// The rank of a version, for comparison only.
 pub type Rank<'a> = (u8, u64, u64, Reverse<&'a str>);
 
-/// How good a version is (Kubernetes: v2 is better than v1, v1 than v1beta2, that than v1alpha1, and that than any other
-/// name).
+/// Returns the priority of a version name. As in Kubernetes, v2 > v1 > v1beta2 > v1alpha1 > any other name.
 #[must_use]
 pub fn version_rank(version: &str) -> Rank<'_> {
     let other = (0, 0, 0, Reverse(version));

@@ -1,4 +1,4 @@
-//! The rules for custom resource definitions, with Kubernetes' messages. `structural` has those for schemas.
+//! Validates a `CustomResourceDefinition`, with Kubernetes' messages. Schemas are validated in `structural`.
 
 use std::collections::BTreeSet;
 
@@ -15,17 +15,17 @@ use crate::{jsonpath, names, structural};
 
 const COLUMN_TYPES: [&str; 5] = ["boolean", "date", "integer", "number", "string"];
 const COLUMN_FORMATS: [&str; 8] = ["byte", "date", "date-time", "double", "float", "int32", "int64", "password"];
-/// The groups of the requests that are never stored.
+/// The API groups of built-in types that are never stored.
 const OWN_GROUPS: [&str; 4] = ["authentication.k8s.io", "authorization.k8s.io", "apidiscovery.k8s.io", "meta.k8s.io"];
 const MAX_VERSIONS: usize = 100;
 const MAX_SELECTABLE_FIELDS: usize = 8;
-/// The longest path of a column, in bytes.
+/// The maximum length of a column's path, in bytes.
 const MAX_PATH: usize = 1024;
 
 /// The facts about a stored definition that decide which changes are allowed.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Update {
-    /// It is served, so that there may be objects.
+    /// Whether the definition is established, so that objects may exist.
     pub(super) is_established: bool,
 }
 
@@ -87,7 +87,8 @@ fn validate_group(group: &str, path: &Path, errors: &mut Errors) {
     } else if !group.contains('.') {
         errors.invalid(path, &group, "should be a domain with at least one dot");
     } else if OWN_GROUPS.contains(&group) || Kind::ALL.iter().any(|kind| kind.info().group == group) {
-        // Kubernetes takes such a definition. Its objects would lie among the built-in ones, whose controllers delete them.
+        // Kubernetes accepts such a definition. Here its objects would be stored among the built-in objects, whose
+        // controllers would delete them.
         errors.forbidden(path, "must not be a group of this cluster's own kinds");
     }
 }
@@ -142,7 +143,7 @@ fn validate_versions(
     for (index, version) in spec.versions.iter().enumerate() {
         validate_label(&version.name, &path.index(index).child("name"), errors);
         if index == 0 {
-            // Kubernetes' own form has the first version once more.
+            // Kubernetes' internal type repeats the first version in `spec.version`.
             validate_label(&version.name, &Path::new("spec").child("version"), errors);
         }
         seen.insert(&version.name);
@@ -161,13 +162,13 @@ fn validate_versions(
     }
 }
 
-/// Kubernetes prints the whole versions, with their schemas.
+/// Returns the version names for an error. Kubernetes prints the full versions, including their schemas.
 fn names_of(spec: &CustomResourceDefinitionSpec) -> Vec<&str> {
     spec.versions.iter().map(|version| version.name.as_str()).collect()
 }
 
-/// Where an error says that a part of a version is. Kubernetes' own form of a definition has once for all what every
-/// version has alike, and so it is there if there is but one version.
+/// The paths at which errors in a version are reported. Kubernetes' internal type moves a setting to the top level of
+/// the spec if all versions share it, which is always the case with a single version.
 struct Places {
     version: Path,
     schema: Shared,
@@ -176,7 +177,7 @@ struct Places {
     fields: Shared,
 }
 
-/// The place of a part, and whether all versions share it.
+/// The error path of a setting, and whether all versions share the setting.
 struct Shared {
     path: Path,
     is_shared: bool,
@@ -211,7 +212,7 @@ impl Places {
     }
 }
 
-/// Checks a version; of parts that all versions share, only those of the first.
+/// Validates a version. Settings that all versions share are validated only for the first version.
 fn validate_version(
     version: &CustomResourceDefinitionVersion,
     accepted: Accepted,
@@ -283,11 +284,12 @@ fn validate_column(column: &CustomResourceColumnDefinition, path: &Path, errors:
     errors.append(found);
 }
 
-/// Parses the path of a column. Looking for a name at every depth, time and again, would take more than linear time.
+/// Parses the path of a printer column. Rejects paths whose evaluation could take more than linear time, such as
+/// repeated recursive descent.
 pub(super) fn printer_path(text: &str) -> Result<jsonpath::Path, String> {
     if text.len() > MAX_PATH || !jsonpath::is_simple(text) {
         return Err(format!(
-            "must be of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most {MAX_PATH} bytes"
+            "must consist of names, indexes, at most two \"*\", one \"..\" and one filter, and have at most {MAX_PATH} bytes"
         ));
     }
     jsonpath::Path::relaxed(text)
@@ -360,11 +362,12 @@ fn validate_selectable(
     }
 }
 
-/// Objects may be stored in each of these versions, so none of them may be dropped.
+/// Validates `status.storedVersions`. Objects may be stored in each listed version, so none may be removed from the
+/// spec.
 fn validate_stored(definition: &CustomResourceDefinition, path: &Path, errors: &mut Errors) {
     let stored = &definition.status.stored_versions;
     if stored.is_empty() {
-        // Kubernetes shows no list as null.
+        // Kubernetes prints a missing list as null.
         return errors.invalid(path, &serde_json::Value::Null, "must have at least one stored version");
     }
     for version in definition.spec.versions.iter().filter(|version| version.storage) {
@@ -386,7 +389,7 @@ fn validate_stored(definition: &CustomResourceDefinition, path: &Path, errors: &
 
 const APPROVAL: &str = "api-approved.kubernetes.io";
 
-/// Kubernetes: groups of its own need an approval.
+/// Requires the approval annotation for Kubernetes' protected groups.
 fn validate_approval(definition: &CustomResourceDefinition, errors: &mut Errors) {
     let group = &definition.spec.group;
     let is_protected = ["k8s.io", "kubernetes.io"]

@@ -167,7 +167,7 @@ fn validate_rolling_update(rolling: &RollingUpdateDeployment, path: &Path, error
     let unavailable_path = path.child("maxUnavailable");
     validate_amount(unavailable, &unavailable_path, errors);
     validate_amount(surge, &path.child("maxSurge"), errors);
-    // The numbers count here, whether or not they are percentages.
+    // Compare the numeric values, whether or not they are percentages.
     if number(unavailable) == Some(0) && number(surge) == Some(0) {
         errors.invalid(&unavailable_path, unavailable, "may not be 0 when `maxSurge` is 0");
     }

@@ -57,7 +57,7 @@ impl Resource for EndpointSlice {
 
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         if old.is_none() && self.address_type == "FQDN" {
-            // The path is Kubernetes' own.
+            // Kubernetes reports this path, although the type has no `spec`.
             warnings.at(&Path::new("spec").child("addressType"), "FQDN endpoints are deprecated");
         }
     }

@@ -41,7 +41,7 @@ impl Resource for Endpoints {
         endpoints_rules::validate(self, errors);
     }
 
-    /// Kubernetes: not about those of the endpoints controller, which writes canonical addresses.
+    /// As in Kubernetes, skips Endpoints managed by the endpoints controller, which writes canonical addresses.
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
         let manager = self.metadata.labels.get("endpoints.kubernetes.io/managed-by");
         if manager.is_some_and(|manager| manager == "endpoint-controller") {
@@ -73,7 +73,7 @@ impl Resource for Endpoints {
     }
 }
 
-/// Formats the first addresses and the number of the others.
+/// Formats the first few addresses, followed by the count of the remaining addresses.
 pub(super) fn first_few(texts: &[String]) -> String {
     match texts.len() {
         0 => NONE.to_owned(),

@@ -139,7 +139,7 @@ fn validate_slice_address(address: &str, kind: &str, list: &Path, index: usize, 
     }
 }
 
-/// A full name has at least two parts.
+/// Validates a fully qualified domain name, which has at least two segments.
 fn validate_domain(name: &str, path: &Path, errors: &mut Errors) {
     if name.is_empty() {
         errors.required(path, "");

@@ -1,4 +1,4 @@
-//! Event: a report about an object, for people to read.
+//! Event: a human-readable report about an object.
 
 use jiff::Timestamp;
 use squall_proto::core::v1::Event;
@@ -9,7 +9,7 @@ use crate::field::{Errors, Path};
 use crate::table::{Column, narrow, wide};
 use crate::{age, names};
 
-/// Kubernetes: who reports a new event, and what.
+/// Validates the fields that Kubernetes requires of an event with an `eventTime`.
 fn validate_report(event: &Event, errors: &mut Errors) {
     let component = Path::new("reportingComponent");
     if event.reporting_component.is_empty() {

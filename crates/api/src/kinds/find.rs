@@ -1,11 +1,11 @@
-//! Finds kinds by the names that paths, manifests and users have for them.
+//! Looks up kinds by the names used in URL paths, manifests and command lines.
 
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
 use super::{Kind, KindInfo};
 
-/// The kinds by their group and plural. The store asks for them with each write.
+/// The kinds by group and plural. The store looks one up on each write.
 static FOUND: LazyLock<HashMap<(&str, &str), Kind>> = LazyLock::new(|| {
     let names = Kind::ALL.iter().map(|kind| (kind.info().group, kind.info().plural));
     names
@@ -16,7 +16,7 @@ static FOUND: LazyLock<HashMap<(&str, &str), Kind>> = LazyLock::new(|| {
 });
 
 impl Kind {
-    /// Returns the kind with this plural in this group: of several versions the one that is stored.
+    /// Returns the kind with this plural in this group. If there are several versions, returns the storage version.
     #[must_use]
     pub fn find(group: &str, plural: &str) -> Option<Self> {
         FOUND.get(&(group, plural)).copied()
@@ -29,7 +29,7 @@ impl Kind {
         found.or_else(|| Self::best(|info| info.group == group && info.plural == plural && info.version == version))
     }
 
-    /// Returns the kind that is wanted. One whose objects have this form comes before one that only shows them.
+    /// Returns the kind that matches a predicate, preferring a storage version to a converted version.
     fn best(is_wanted: impl Fn(&KindInfo) -> bool) -> Option<Self> {
         let wanted = Self::ALL.iter().copied().filter(|kind| is_wanted(kind.info()));
         wanted.min_by_key(|kind| kind.stored() != *kind)

@@ -1,4 +1,4 @@
-//! The kept kinds among all others: the properties, the columns and the rules that every kind has.
+//! Gives schema-defined kinds the properties, columns and validation that every kind has.
 
 use std::sync::LazyLock;
 

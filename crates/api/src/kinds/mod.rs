@@ -1,4 +1,5 @@
-//! The kinds: one file with the rules of each kind, and one list from which the compiler demands the rest.
+//! The API kinds. Each kind has one file with its rules and an entry in the list of kinds, which lets the compiler find
+//! whatever a new kind lacks.
 
 mod amount;
 mod autoscaler;
@@ -140,13 +141,14 @@ fn qualified(name: &str, group: &str) -> String {
 }
 
 impl Kind {
-    /// Returns the beginning of the store's keys of a collection: `deployments.apps/default/`. An empty namespace means all.
+    /// Returns the storage key prefix of a collection: `deployments.apps/default/`. An empty namespace means all
+    /// namespaces.
     #[must_use]
     pub fn collection(self, namespace: &str) -> String {
         self.key(namespace, "")
     }
 
-    /// Returns the store's key of an object: `deployments.apps/default/kubia`, `nodes/node-0`.
+    /// Returns the storage key of an object: `deployments.apps/default/kubia`, `nodes/node-0`.
     #[must_use]
     pub fn key(self, namespace: &str, name: &str) -> String {
         let KindInfo { plural, group, .. } = *self.info();
@@ -154,8 +156,7 @@ impl Kind {
         [plural, dot, group, "/", namespace, slash, name].concat()
     }
 
-    /// Whether its deletion answers with the object. That of another kind answers with a `Status` (Kubernetes:
-    /// `ReturnDeletedObject`).
+    /// Returns whether a delete responds with the object instead of a `Status` (Kubernetes: `ReturnDeletedObject`).
     #[must_use]
     pub const fn is_returned_when_deleted(self) -> bool {
         matches!(self, Self::Pod | Self::Service | Self::ServiceAccount | Self::ResourceQuota | Self::Namespace)
@@ -166,7 +167,7 @@ impl Kind {
 pub trait Meta {
     /// Returns the metadata.
     fn meta(&self) -> &ObjectMeta;
-    /// Returns the metadata for changes.
+    /// Returns the metadata mutably.
     fn meta_mut(&mut self) -> &mut ObjectMeta;
 }
 
@@ -199,7 +200,7 @@ pub trait Resource:
     /// Validates the object itself, without its metadata.
     fn validate(&self, _errors: &mut Errors) {}
 
-    /// Validates the object itself, without its metadata, in place of an old one.
+    /// Validates the object itself, without its metadata, when it replaces `old`.
     fn validate_again(&self, _old: &Self, errors: &mut Errors) {
         self.validate(errors);
     }
@@ -219,7 +220,7 @@ pub trait Resource:
         StatusUpdate::Unsupported
     }
 
-    /// Warns about a valid object that is new, or that replaces the old one.
+    /// Adds warnings for a valid object on create, or on update if `old` is set.
     fn warn(&self, _old: Option<&Self>, _warnings: &mut Warnings) {}
 
     /// Returns the value of a field that field selectors can use, besides `metadata.name` and `metadata.namespace`.

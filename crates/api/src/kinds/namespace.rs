@@ -10,7 +10,8 @@ use crate::{age, finalizers, names};
 
 const NAME_LABEL: &str = "kubernetes.io/metadata.name";
 
-/// The finalizer in the spec of each namespace. It holds a deleted namespace until a controller has emptied it.
+/// The finalizer in the spec of each namespace. It keeps a deleted namespace until a controller has deleted its
+/// contents.
 pub const NAMESPACE_CONTENT: &str = "kubernetes";
 
 impl Resource for Namespace {
@@ -45,7 +46,7 @@ impl Resource for Namespace {
     fn prepare_create(&mut self) {
         self.status = Default::default();
         "Active".clone_into(&mut self.status.phase);
-        // From the first moment: a namespace that is deleted at once has content to lose too.
+        // Add the finalizer on create, because even a namespace that is deleted immediately may have contents.
         if !self.spec.finalizers.iter().any(|finalizer| finalizer == NAMESPACE_CONTENT) {
             self.spec.finalizers.push(NAMESPACE_CONTENT.to_owned());
         }

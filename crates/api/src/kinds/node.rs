@@ -126,7 +126,7 @@ fn status_text(node: &Node) -> String {
     text
 }
 
-/// Returns the roles that a node's labels name, each once; `<none>` without any.
+/// Returns the distinct roles in a node's labels, or `<none>`.
 #[must_use]
 pub fn node_roles(node: &Node) -> String {
     let labels = &node.metadata.labels;
@@ -136,7 +136,7 @@ pub fn node_roles(node: &Node) -> String {
     or_none(&roles.into_iter().collect::<Vec<_>>().join(","))
 }
 
-/// Returns the version of a node's kernel, with the architecture of its processor.
+/// Returns a node's kernel version and CPU architecture.
 fn kernel(info: &NodeSystemInfo) -> String {
     let version = if info.kernel_version.is_empty() { "<unknown>" } else { &info.kernel_version };
     match info.architecture.as_str() {

@@ -13,7 +13,7 @@ use crate::names;
 
 /// Validates a node.
 pub(super) fn validate(node: &Node, errors: &mut Errors) {
-    // Kubernetes names the metadata, where taints once were.
+    // Kubernetes reports taints under `metadata`, where they used to be stored.
     validate_taints(&node.spec.taints, &Path::new("metadata").child("taints"), errors);
     let status = Path::new("status");
     for (name, amounts) in [("capacity", &node.status.capacity), ("allocatable", &node.status.allocatable)] {
@@ -62,7 +62,7 @@ fn validate_taints(taints: &[Taint], path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Kubernetes: a range and a provider may be set once.
+/// Validates a spec update. As in Kubernetes, the pod CIDRs and the provider ID can be set only once.
 pub(super) fn validate_update(new: &NodeSpec, old: &NodeSpec, errors: &mut Errors) {
     let path = Path::new("spec");
     if !old.pod_cidrs.is_empty() && old.pod_cidrs != new.pod_cidrs {

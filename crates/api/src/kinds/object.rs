@@ -1,4 +1,4 @@
-//! The list of kinds, and an object of any of them.
+//! The list of kinds, and the [`Object`] enum that holds an object of any kind.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ use crate::warnings::Warnings;
 
 /// The columns of a custom kind that defines none.
 const CUSTOM_COLUMNS: &[Column] = &[narrow("Name"), narrow("Age")];
-/// The prefix of the type URLs of custom kinds, after that of all.
+/// The prefix that follows [`TYPE_PREFIX`] in the type URL of a custom kind.
 const CUSTOM_TYPE: &str = "custom/";
 
 macro_rules! kinds {
@@ -42,14 +42,14 @@ macro_rules! kinds {
         #[expect(missing_docs, reason = "the names are Kubernetes' own")]
         pub enum Kind {
             $($kind,)*
-            /// A kind that is described by data.
+            /// A schema-defined kind.
             Kept(KeptKind),
-            /// A kind that users have defined.
+            /// A custom resource kind.
             Custom(CustomKind),
         }
 
         impl Kind {
-            /// The kinds with types and rules of their own.
+            /// The kinds that have their own Rust type and rules.
             const TYPED: &'static [Self] = &[$(Self::$kind),*];
 
             /// Returns the fixed properties of the kind.
@@ -100,7 +100,7 @@ macro_rules! kinds {
         #[expect(missing_docs, reason = "the names are Kubernetes' own")]
         pub enum Object {
             $($kind(Box<$kind>),)*
-            /// An object of a kept kind.
+            /// An object of a schema-defined kind.
             Kept(Box<KeptObject>),
             /// An object of a custom kind.
             Custom(Box<CustomObject>),
@@ -173,7 +173,7 @@ impl TryFrom<Object> for CustomObject {
     }
 }
 
-/// The properties that built-in and custom objects have in common besides their rules.
+/// The operations that typed, schema-defined and custom objects have in common.
 pub(super) trait OfKind {
     fn own_kind(&self) -> Kind;
     fn validate_replacement(&self, old: &Self, errors: &mut Errors);
@@ -198,12 +198,12 @@ impl From<CustomObject> for Object {
 const NAMESPACED: &str = "Namespaced";
 const CLUSTER: &str = "Cluster";
 
-/// Whether an object's JSON contains its kind; an item of a list does not.
+/// Whether an object's JSON contains `kind` and `apiVersion`. List items omit them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Typed {
-    /// It contains `kind` and `apiVersion`.
+    /// Include `kind` and `apiVersion`.
     Yes,
-    /// It does not contain them.
+    /// Omit `kind` and `apiVersion`.
     No,
 }
 
@@ -217,7 +217,7 @@ pub fn with_type(kind: &str, api_version: &str, fields: &[u8]) -> Vec<u8> {
 }
 
 impl Kind {
-    /// Every kind that is built in.
+    /// All built-in kinds.
     pub const ALL: &'static [Self] = &Self::all();
 
     const fn all() -> [Self; Self::TYPED.len() + KeptKind::COUNT] {
@@ -233,19 +233,19 @@ impl Kind {
         all
     }
 
-    /// Returns the custom kind of this name; `None` if this process knows too many.
+    /// Returns the custom kind with this name, or `None` if the limit of custom kinds is reached.
     #[must_use]
     pub fn of_custom(name: &CustomName) -> Option<Self> {
         CustomKind::of(name).map(Self::Custom)
     }
 
-    /// Whether users have defined the kind.
+    /// Returns whether this is a custom resource kind.
     #[must_use]
     pub const fn is_custom(self) -> bool {
         matches!(self, Self::Custom(_))
     }
 
-    /// Returns the type URL for an `Any`. That of a custom kind names the kind.
+    /// Returns the type URL for an `Any`. The URL of a custom kind contains the kind's full identity.
     #[must_use]
     pub fn type_url(self) -> String {
         let info = self.info();
@@ -255,7 +255,8 @@ impl Kind {
         format!("{TYPE_PREFIX}{CUSTOM_TYPE}{group}/{version}/{kind}/{plural}/{singular}/{scope}")
     }
 
-    /// Returns the kind for the type URL of an `Any`. Only for URLs from a server: a custom kind is remembered for good.
+    /// Returns the kind for the type URL of an `Any`. Use this only for URLs from a server, because custom kinds are
+    /// interned permanently.
     #[must_use]
     pub fn of_type_url(type_url: &str) -> Option<Self> {
         let message = type_url.strip_prefix(TYPE_PREFIX)?;
@@ -321,14 +322,14 @@ impl Object {
         each!(self, object => object.own_kind())
     }
 
-    /// Gives an object of a custom kind the rules of a version of it. Others have theirs.
+    /// Attaches a version of its definition to a custom resource. Does nothing for other objects.
     pub fn follow(&mut self, version: Option<&Arc<Version>>) {
         if let (Self::Custom(object), Some(version)) = (self, version) {
             object.follow(version);
         }
     }
 
-    /// Returns the rules of an object of a custom kind, if they are known.
+    /// Returns the version that is attached to a custom resource.
     #[must_use]
     pub fn version(&self) -> Option<&Arc<Version>> {
         match self {
@@ -343,7 +344,7 @@ impl Object {
         each!(self, object => object.meta())
     }
 
-    /// Returns the metadata of the object for changes.
+    /// Returns the metadata of the object mutably.
     pub fn meta_mut(&mut self) -> &mut ObjectMeta {
         each!(self, object => object.meta_mut())
     }
@@ -363,13 +364,14 @@ impl Object {
         each_pair!(self, old, (new, old) => new.validate_replacement(old, errors), else {});
     }
 
-    /// Validates an object whose status or metadata replaces that of an old one of the same kind.
+    /// Validates an update of the status or metadata of an object. `old` must be of the same kind.
     pub fn validate_part(&self, old: &Self, errors: &mut Errors) {
         match (self, old) {
             (Self::Custom(new), Self::Custom(old)) => new.validate_replacement(old, errors),
-            // The rest of the object is as it was.
+            // The rest of the object is unchanged.
             (Self::Kept(new), Self::Kept(_)) => rules::validate_status(new, errors),
-            // So is that of a pod, whose status changes most often. Its annotations are judged together with it.
+            // Skip pods, whose status changes most often. The spec is unchanged, but annotations are validated together
+            // with it.
             (Self::Pod(new), Self::Pod(old)) if new.metadata.annotations == old.metadata.annotations => {}
             (Self::CustomResourceDefinition(new), Self::CustomResourceDefinition(old)) => {
                 new.validate_again(old, errors);
@@ -378,8 +380,7 @@ impl Object {
         }
     }
 
-    /// Returns the warnings about a valid object that is new, or that replaces an old one of the same kind. See
-    /// [`Resource::warn`].
+    /// Returns the warnings for a valid object on create, or on update if `old` is set. See [`Resource::warn`].
     #[must_use]
     pub fn warnings(&self, old: Option<&Self>) -> Vec<String> {
         let mut warnings = Warnings::default();

@@ -1,4 +1,4 @@
-//! Subresources: the parts of objects that have a path of their own.
+//! The subresources of each kind.
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -19,10 +19,10 @@ pub struct Part {
 }
 
 const CHANGE: &[&str] = &["get", "patch", "update"];
-/// The verbs of parts that streams lead into.
+/// The verbs of streaming subresources.
 const CONNECT: &[&str] = &["create", "get"];
 
-/// The names of all parts of all kinds.
+/// The names of all subresources of all built-in kinds.
 static NAMES: LazyLock<BTreeSet<(Kind, &'static str)>> = LazyLock::new(|| {
     let names = |kind: &Kind| kind.parts().into_iter().map(|part| part.name).collect::<Vec<_>>();
     Kind::ALL.iter().flat_map(|kind| names(kind).into_iter().map(move |name| (*kind, name))).collect()

@@ -110,7 +110,7 @@ impl Resource for Pod {
         }
     }
 
-    /// Kubernetes: updates of pods cause none, since they are frequent and seldom by people.
+    /// As in Kubernetes, pod updates cause no warnings, because they are frequent and rarely made by people.
     fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         if old.is_none() {
             pod_warnings::warn_of_name(&self.metadata.name, "the Pod's hostname", warnings);
@@ -134,8 +134,8 @@ impl Resource for Pod {
     }
 }
 
-/// Lets a pod stay on a lost node for five minutes, unless it says something else. Kubernetes: the admission plugin
-/// DefaultTolerationSeconds, which also looks at updates.
+/// Lets a pod stay on a not-ready or unreachable node for five minutes, unless it has its own toleration. Kubernetes
+/// does this in the `DefaultTolerationSeconds` admission plugin, which also handles updates.
 fn tolerate_lost_nodes(tolerations: &mut Vec<Toleration>) {
     for key in ["node.kubernetes.io/not-ready", "node.kubernetes.io/unreachable"] {
         tolerate(tolerations, key);
@@ -157,7 +157,7 @@ fn tolerate(tolerations: &mut Vec<Toleration>, key: &str) {
     }
 }
 
-/// The condition of a new pod that must not be scheduled yet.
+/// Returns the `SchedulingGated` condition if the pod has scheduling gates.
 fn gated(spec: &PodSpec) -> Option<PodCondition> {
     (!spec.scheduling_gates.is_empty()).then(|| PodCondition {
         r#type: "PodScheduled".to_owned(),
@@ -168,7 +168,7 @@ fn gated(spec: &PodSpec) -> Option<PodCondition> {
     })
 }
 
-/// Returns Kubernetes' quality-of-service class: by the resources of the pod as a whole, or else by those of its containers.
+/// Returns the pod's QoS class, based on the pod-level resources or else on those of its containers.
 fn qos_class(pod: &Pod) -> &'static str {
     let spec = &pod.spec;
     let parts: Vec<&ResourceRequirements> = match &spec.resources {
@@ -178,7 +178,7 @@ fn qos_class(pod: &Pod) -> &'static str {
     let amount = |list: &BTreeMap<String, Quantity>, name: &str| {
         list.get(name).and_then(quantity::parse).filter(|amount| amount.0 > 0)
     };
-    // Of requests and limits, for cpu and memory.
+    // The total requests and limits, for CPU and for memory.
     let sums = ["cpu", "memory"].map(|name| {
         let sum = |sum: Milli, one: Option<Milli>| sum.plus(one.unwrap_or_default());
         let requests = parts.iter().map(|part| amount(&part.requests, name)).fold(Milli(0), sum);
@@ -210,8 +210,8 @@ pub fn pod_condition<'a>(pod: &'a Pod, condition_type: &str) -> Option<&'a PodCo
     pod.status.conditions.iter().find(|condition| condition.r#type == condition_type)
 }
 
-/// Sets a condition of the pod. One whose status stays the same keeps the time of its last transition. Returns whether
-/// the condition changed.
+/// Sets a condition of the pod and returns whether it changed. The last transition time changes only if the status
+/// changes.
 pub fn set_pod_condition(pod: &mut Pod, mut condition: PodCondition, now: Timestamp) -> bool {
     let before = pod.status.conditions.iter_mut().find(|before| before.r#type == condition.r#type);
     condition.last_transition_time = match &before {

@@ -12,7 +12,7 @@ use crate::counts::total;
 /// The columns READY, STATUS and RESTARTS of a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Summary {
-    /// Number of ready containers, sidecars among them.
+    /// The number of ready containers, including sidecars.
     pub ready: usize,
     /// Number of containers and sidecars.
     pub total: usize,
@@ -119,7 +119,7 @@ fn end_text(terminated: &ContainerStateTerminated) -> String {
     }
 }
 
-/// Returns the text of the first container that has one, and how many containers are ready.
+/// Returns the status text of the first container that has one, and the number of ready containers.
 fn main_text(statuses: &[ContainerStatus], mut text: String) -> (String, usize) {
     let mut running = 0_usize;
     for status in statuses.iter().rev() {

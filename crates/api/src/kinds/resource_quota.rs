@@ -80,7 +80,7 @@ impl Resource for ResourceQuota {
     }
 }
 
-/// The requests and limits of pods.
+/// The compute resources of pods.
 const COMPUTE: [&str; 9] = [
     "cpu",
     "memory",
@@ -107,8 +107,8 @@ fn validate_hard(name: &str, amount: &Quantity, path: &Path, errors: &mut Errors
     pod_spec::validate_amount(name, amount, path, errors);
 }
 
-/// Whether a scope fits a resource. Kubernetes: scopes select pods, so a scoped quota can limit only pods and their
-/// resources. `BestEffort` pods request no resources, so only their number can be limited.
+/// Returns whether a scope can be applied to a resource. Scopes select pods, so a scoped quota can limit only pods and
+/// their resources. `BestEffort` pods request no resources, so only their number can be limited.
 fn fits(scope: &str, resource: &str) -> bool {
     let is_pods = resource == "pods" || resource == "count/pods";
     match scope {
@@ -118,7 +118,7 @@ fn fits(scope: &str, resource: &str) -> bool {
 }
 
 fn validate_scopes(spec: &ResourceQuotaSpec, path: &Path, errors: &mut Errors) {
-    // Kubernetes reports the same error once.
+    // Kubernetes reports this error only once.
     if spec.scopes.iter().any(|scope| !SCOPES.contains(&scope.as_str())) {
         errors.invalid(path, &spec.scopes, "unsupported scope");
     }
@@ -183,7 +183,7 @@ fn sorted(scopes: &[String]) -> Vec<&String> {
     sorted
 }
 
-/// Warns about requests that may be more than the limits.
+/// Warns if a request quota exceeds the corresponding limit quota.
 fn warn_of_requests(hard: &BTreeMap<String, Quantity>, warnings: &mut Warnings) {
     for resource in ["cpu", "memory", "storage", "ephemeral-storage"] {
         let (name, bare) = (format!("requests.{resource}"), ["cpu", "memory"].contains(&resource));

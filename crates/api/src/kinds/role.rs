@@ -66,7 +66,7 @@ impl Resource for ClusterRole {
             let path = path.index(index);
             labels::validate_selector(selector, &path, errors);
             if Selector::from_label_selector(Some(selector)).is_none() {
-                // Kubernetes shows what it could not read as nothing.
+                // Kubernetes prints an unparsable selector as null.
                 errors.invalid(&path, &(), "invalid label selector.");
             }
         }

@@ -140,7 +140,7 @@ fn validate_subject(subject: &Subject, scope: Scope, path: &Path, errors: &mut E
     }
 }
 
-/// A role as Kubernetes writes it in an error: with the names of Go.
+/// A role reference as Kubernetes prints it in errors, with Go field names.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
 struct InGo<'a> {

@@ -60,7 +60,7 @@ impl Resource for Secret {
         (field == "type").then(|| self.r#type.clone())
     }
 
-    /// Of Kubernetes' check that key and certificate belong together, the beginning: both are in PEM.
+    /// Warns if a TLS key or certificate is not PEM. Kubernetes also checks that they form a pair.
     fn warn(&self, _old: Option<&Self>, warnings: &mut Warnings) {
         let is_pem =
             |name: &str| self.data.get(name).is_some_and(|bytes| bytes.windows(PEM.len()).any(|part| part == PEM));
@@ -88,7 +88,7 @@ const DEMANDED_KEYS: [(&str, &[&str]); 4] = [
     ("kubernetes.io/tls", &["tls.crt", "tls.key"]),
 ];
 
-/// Kubernetes: a Docker configuration is a JSON object.
+/// Validates that a Docker configuration is a JSON object.
 fn validate_docker(secret: &Secret, keys: &[&str], errors: &mut Errors) {
     for (key, value) in keys.iter().filter_map(|key| Some((key, secret.data.get(*key)?))) {
         if serde_json::from_slice::<serde_json::Map<String, serde_json::Value>>(value).is_err() {

@@ -13,7 +13,7 @@ use crate::warnings::Warnings;
 
 const TYPES: [&str; 4] = ["ClusterIP", "ExternalName", "LoadBalancer", "NodePort"];
 const PROTOCOLS: [&str; 3] = ["SCTP", "TCP", "UDP"];
-/// Kubernetes: affinity to a client lasts a day at most.
+/// Kubernetes' maximum session affinity timeout, in seconds.
 const MAX_AFFINITY: i32 = 86_400;
 const BALANCERS_ONLY: &str = "may only be used when `type` is 'LoadBalancer'";
 const SOURCE_RANGES: &str = "service.beta.kubernetes.io/load-balancer-source-ranges";
@@ -54,7 +54,7 @@ pub(super) fn validate(service: &Service, errors: &mut Errors) {
     validate_traffic(spec, &path, errors);
 }
 
-/// Kubernetes: the address may not change, unless the type becomes or was an external name.
+/// Validates that the cluster IP does not change, unless the old or new type is `ExternalName`.
 pub(super) fn validate_update(new: &ServiceSpec, old: &ServiceSpec, errors: &mut Errors) {
     let fixed = new.r#type != "ExternalName" && old.r#type != "ExternalName" && !old.cluster_ip.is_empty();
     if fixed && new.cluster_ip != old.cluster_ip {
@@ -188,7 +188,7 @@ struct Printed<'a> {
     node_port: i32,
 }
 
-/// Reports numbers that two ports of a protocol have.
+/// Validates node ports, and reports port numbers that are used twice for one protocol.
 fn validate_numbers(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
     if spec.r#type == "ClusterIP" {
         for (index, _) in spec.ports.iter().enumerate().filter(|(_, port)| port.node_port != 0) {
@@ -259,7 +259,7 @@ fn validate_balancer(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Whether others than pods reach a service.
+/// Returns whether a service is accessible from outside the cluster.
 pub(super) fn is_external(spec: &ServiceSpec) -> bool {
     matches!(spec.r#type.as_str(), "NodePort" | "LoadBalancer")
         || (spec.r#type == "ClusterIP" && !spec.external_ips.is_empty())
@@ -291,7 +291,7 @@ fn validate_traffic(spec: &ServiceSpec, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Warns about fields of a service that have no effect, or will have none (Kubernetes: `pkg/api/service/warnings.go`).
+/// Warns about service fields that are ignored or deprecated (Kubernetes: `pkg/api/service/warnings.go`).
 pub(super) fn warn(service: &Service, warnings: &mut Warnings) {
     let spec = &service.spec;
     if service.metadata.annotations.contains_key(TOPOLOGY_HINTS) {

@@ -1,5 +1,5 @@
-//! The fields of a Service that its type decides: an update keeps what the server has allocated, and drops what the new
-//! type has no use for.
+//! The fields of a Service that depend on its type. An update keeps the values that the server allocated and drops the
+//! fields that the new type does not use.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +23,7 @@ pub fn keep_allocated(new: &mut Service, old: &Service) {
     }
 }
 
-/// A port keeps its node port by its name. No node port is given away twice.
+/// Restores the node port of each port, matched by name. No node port is assigned twice.
 fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
     let ports = |ports: &[ServicePort]| -> BTreeSet<i32> { ports.iter().map(|port| port.node_port).collect() };
     let mut used: BTreeSet<i32> = &ports(new) & &ports(old);
@@ -37,7 +37,7 @@ fn keep_node_ports(new: &mut [ServicePort], old: &[ServicePort]) {
     }
 }
 
-/// Drops the fields that the old type needed, the new one does not, and the user left alone (Kubernetes:
+/// Drops the unchanged fields that the old type needed and the new type does not (Kubernetes:
 /// `dropTypeDependentFields`).
 pub fn drop_unused(new: &mut Service, old: &Service) {
     let dropped = |needs: fn(&Service) -> bool| needs(old) && !needs(new);
@@ -56,7 +56,7 @@ pub fn drop_unused(new: &mut Service, old: &Service) {
             to.ip_family_policy = None;
         }
     }
-    // Kubernetes: ports may come and go, as long as no node port is new.
+    // As in Kubernetes, ports may be added or removed as long as there is no new node port.
     let numbers = |ports: &[ServicePort]| -> BTreeSet<i32> {
         ports.iter().map(|port| port.node_port).filter(|number| *number != 0).collect()
     };
@@ -97,7 +97,7 @@ fn needs_health_port(service: &Service) -> bool {
     is_load_balancer(service) && service.spec.external_traffic_policy == "Local"
 }
 
-/// Whether requests come from outside of the cluster.
+/// Returns whether the service is accessible from outside the cluster.
 fn is_external(service: &Service) -> bool {
     let has_addresses = service.spec.r#type == "ClusterIP" && !service.spec.external_ips.is_empty();
     service.spec.r#type == "NodePort" || is_load_balancer(service) || has_addresses

@@ -1,5 +1,5 @@
-//! Kubeconfig files: the standard format, with a list of all apiservers in an extension. Certificates, keys and tokens may
-//! be in files of their own.
+//! Kubeconfig files in the standard format, with an extension that lists all apiservers. Certificates, keys and tokens
+//! may be inline or in separate files.
 
 mod other;
 
@@ -21,13 +21,13 @@ pub use other::{Login, OtherCluster, Trust};
 /// The name of the extension that lists all apiservers of a cluster.
 const ENDPOINTS: &str = "squall.dev/endpoints";
 
-/// The folder of a cluster, unless another one is named.
+/// The default directory of a cluster.
 pub const FOLDER: &str = ".squall";
-/// The kubeconfig in a cluster's folder.
+/// The name of the kubeconfig file in a cluster's directory.
 const FILE: &str = "kubeconfig";
 
-/// Returns the folder of the nearest cluster: `.squall` in a folder or the nearest above it. Folders of other users are
-/// passed over: their clusters could read what is sent to them.
+/// Returns the nearest `.squall` directory in `start` or one of its ancestors. Directories owned by other users are
+/// skipped, because their clusters could read what is sent to them.
 #[must_use]
 pub fn nearest_folder(here: &Path) -> Option<PathBuf> {
     let is_ours = |path: &Path| {
@@ -54,7 +54,7 @@ pub struct Kubeconfig {
     users: Vec<NamedUser>,
 }
 
-/// Reads a list. kubectl writes `null` for an empty one.
+/// Deserializes a list that may be `null`, which kubectl writes for an empty list.
 fn listed<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }
@@ -124,10 +124,10 @@ struct UserFields {
     token: String,
     #[serde(default, skip_serializing_if = "String::is_empty", rename = "tokenFile")]
     token_file: String,
-    /// The program that logs the user in.
+    /// The exec credential plugin.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     exec: Option<Value>,
-    /// An older form of that. Only the token that it has is of use.
+    /// The legacy auth provider. Only its cached token is used.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     auth_provider: Option<Value>,
 }
@@ -146,21 +146,21 @@ pub struct ClusterEntry {
     pub endpoints: Vec<String>,
     /// The CA's certificate (PEM).
     pub ca: Vec<u8>,
-    /// The user's certificate (PEM); empty for one who has a token.
+    /// The user's certificate (PEM). Empty if the user has a token.
     pub certificate: Vec<u8>,
     /// The key of the user's certificate (PEM).
     pub key: Vec<u8>,
     /// The token of a service account, or empty.
     pub token: String,
-    /// The user's name, without the cluster's.
+    /// The user's name, without the `@cluster` suffix.
     pub user: String,
-    /// The namespace for commands that name none.
+    /// The default namespace for commands.
     pub namespace: String,
 }
 
 impl Kubeconfig {
-    /// Creates the file for one cluster and one user. Its server is the first apiserver, unless [`Kubeconfig::behind`] names
-    /// another address.
+    /// Creates a kubeconfig for one cluster and one user. Its server is the first apiserver, unless
+    /// [`Kubeconfig::with_server`] sets another address.
     #[must_use]
     pub fn of(entry: &ClusterEntry) -> Self {
         let user = format!("{}@{}", entry.user, entry.name);
@@ -195,8 +195,8 @@ impl Kubeconfig {
         }
     }
 
-    /// Names an address at which any living apiserver answers. Clients of Kubernetes know no other; [`Kubeconfig::current`]
-    /// returns the apiservers all the same.
+    /// Sets the server URL to an address that any running apiserver serves. Kubernetes clients use only this URL, while
+    /// [`Kubeconfig::current`] still returns the individual apiservers.
     #[must_use]
     pub fn behind(mut self, server: &str) -> Self {
         for named in &mut self.clusters {
@@ -205,7 +205,7 @@ impl Kubeconfig {
         self
     }
 
-    /// Has clients expect this name in the certificate of the server, whatever its address.
+    /// Sets the name that clients expect in the server's certificate, regardless of the server's address.
     #[must_use]
     pub fn expecting(mut self, name: &str) -> Self {
         for named in &mut self.clusters {
@@ -214,13 +214,13 @@ impl Kubeconfig {
         self
     }
 
-    /// Creates the file for another user of the current cluster, whose clients reach it at the same address.
+    /// Creates a kubeconfig for another user of the current cluster, with the same server URL.
     pub fn for_user(&self, entry: &ClusterEntry) -> Result<Self, Error> {
         let (_, cluster) = self.context()?;
         Ok(Self::of(entry).behind(&cluster.server).expecting(&cluster.tls_server_name))
     }
 
-    /// Returns the address that clients of Kubernetes use in the current context.
+    /// Returns the server URL that Kubernetes clients use in the current context.
     pub fn server(&self) -> Result<&str, Error> {
         Ok(&self.context()?.1.server)
     }
@@ -231,15 +231,15 @@ impl Kubeconfig {
         serde_json::to_string_pretty(self).unwrap_or_default()
     }
 
-    /// Makes another context the current one.
+    /// Switches the current context.
     pub fn in_context(mut self, name: &str) -> Result<Self, Error> {
         name.clone_into(&mut self.current_context);
         self.context()?;
         Ok(self)
     }
 
-    /// Reads files as one, and returns the first. Of what several define, the first definition counts. As by kubectl, files
-    /// that do not exist are left out, unless none does.
+    /// Reads and merges several files, and also returns the path of the first. If several files define a name, the
+    /// first definition wins. As in kubectl, missing files are skipped unless all are missing.
     pub fn read_all(paths: &[PathBuf]) -> Result<(PathBuf, Self), Error> {
         let mut there = paths.iter().filter(|path| path.exists());
         let Some(first) = there.next().or(paths.first()) else { return Err(missing("file", "")) };
@@ -274,7 +274,7 @@ impl Kubeconfig {
         Ok(read)
     }
 
-    /// Paths in a kubeconfig begin at its folder.
+    /// Resolves relative paths against the directory of the kubeconfig.
     fn resolve(&mut self, folder: &Path) {
         let of_clusters = self.clusters.iter_mut().map(|named| &mut named.cluster.certificate_authority);
         let of_users = self.users.iter_mut().flat_map(|named| {
@@ -286,8 +286,8 @@ impl Kubeconfig {
         }
     }
 
-    /// Returns the files that commands use: the named one, or those of `KUBECONFIG`, or `.squall/kubeconfig` in this folder
-    /// or a parent.
+    /// Returns the kubeconfig files to use: the explicit path, else the paths from `KUBECONFIG`, else
+    /// `.squall/kubeconfig` in `start` or one of its ancestors.
     pub fn find(named: Option<&Path>, from_environment: Vec<PathBuf>, here: &Path) -> Result<Vec<PathBuf>, Error> {
         if let Some(path) = named {
             return Ok(vec![path.to_owned()]);
@@ -298,8 +298,8 @@ impl Kubeconfig {
         let nearest = nearest_folder(here).map(|folder| folder.join(FILE)).filter(|file| file.is_file());
         nearest.map(|file| vec![file]).ok_or_else(|| {
             Error::Config(
-                "no cluster found: this folder and its parents have no .squall/kubeconfig; start a cluster with \
-                 \"cluster up\", or name a kubeconfig with --kubeconfig or KUBECONFIG"
+                "no cluster found: this directory and its parents have no .squall/kubeconfig; start a cluster with \
+                 \"cluster up\", or specify a kubeconfig with --kubeconfig or KUBECONFIG"
                     .to_owned(),
             )
         })
@@ -308,7 +308,7 @@ impl Kubeconfig {
     /// Returns the current context and its cluster.
     fn context(&self) -> Result<(&ContextFields, &ClusterFields), Error> {
         if self.current_context.is_empty() {
-            return Err(Error::Config("the kubeconfig has no current context: name one with --context".to_owned()));
+            return Err(Error::Config("the kubeconfig has no current context; select one with --context".to_owned()));
         }
         let context = self.contexts.iter().find(|context| context.name == self.current_context);
         let context = &context.ok_or_else(|| missing("context", &self.current_context))?.context;
@@ -323,7 +323,7 @@ impl Kubeconfig {
             self.users.iter().find(|user| user.name == context.user).ok_or_else(|| missing("user", &context.user))?;
         if let Some(program) = user.user.program() {
             return Err(Error::Config(format!(
-                "the kubeconfig's user {:?} logs in with the program {program:?}, which only kubectl starts",
+                "the kubeconfig's user {:?} authenticates with the exec plugin {program:?}, which only kubectl runs",
                 user.name
             )));
         }
@@ -332,7 +332,7 @@ impl Kubeconfig {
             return Err(missing("certificate authority for the cluster", &context.cluster));
         }
         let listed = cluster.extensions.iter().find(|extension| extension.name == ENDPOINTS);
-        // Earlier releases wrote the bare list, which clients in Java refuse.
+        // Earlier releases wrote a bare list, which Java clients reject.
         let listed = listed.map(|named| named.extension.get("endpoints").unwrap_or(&named.extension));
         let listed = listed.and_then(|endpoints| serde_json::from_value(endpoints.clone()).ok());
         Ok(ClusterEntry {
@@ -352,7 +352,7 @@ impl Kubeconfig {
     }
 }
 
-/// Adds what has a name of its own.
+/// Appends the entries whose names are not present yet.
 fn add_new<T>(known: &mut Vec<T>, more: Vec<T>, name: impl Fn(&T) -> &String) {
     for one in more {
         if known.iter().all(|other| name(other) != name(&one)) {
@@ -362,14 +362,14 @@ fn add_new<T>(known: &mut Vec<T>, more: Vec<T>, name: impl Fn(&T) -> &String) {
 }
 
 impl UserFields {
-    /// Returns the program that has to log this user in.
+    /// Returns the exec credential plugin, if the user has no other credentials.
     fn program(&self) -> Option<&str> {
         let own = [&self.client_certificate_data, &self.client_certificate, &self.token, &self.token_file];
         let exec = self.exec.as_ref().filter(|_| own.iter().all(|text| text.is_empty()))?;
         exec.get("command").and_then(Value::as_str)
     }
 
-    /// Returns the token. That of a file counts: it may have been renewed.
+    /// Returns the token. A token file takes precedence, because its token may have been renewed.
     fn token(&self) -> Result<String, Error> {
         if self.token_file.is_empty() {
             return Ok(self.token.clone());
@@ -379,7 +379,7 @@ impl UserFields {
     }
 }
 
-/// Returns what a kubeconfig has in base64, or else in a file.
+/// Returns the inline base64 data, or else the contents of the file.
 fn bytes(what: &str, data: &str, file: &str) -> Result<Vec<u8>, Error> {
     if data.is_empty() && !file.is_empty() {
         return files::bytes(file).map_err(|error| unreadable(what, file, &error));
@@ -418,7 +418,7 @@ mod tests {
         ] {
             let read: Kubeconfig =
                 serde_json::from_value(squall_api::manifest::parse(&config.to_text()).unwrap()).unwrap();
-            assert_eq!(read.current().unwrap(), entry, "this program knows every apiserver");
+            assert_eq!(read.current().unwrap(), entry, "the extension lists every apiserver");
             assert_eq!(read.server().unwrap(), server);
             let mut earlier = read.clone();
             let extension = &mut earlier.clusters[0].cluster.extensions[0].extension;
@@ -426,7 +426,7 @@ mod tests {
             assert_eq!(earlier.current().unwrap(), entry, "earlier releases wrote the bare list");
             let robot = ClusterEntry { user: "robot".to_owned(), ..entry.clone() };
             let text = read.for_user(&robot).unwrap().to_text();
-            assert_eq!(text, config.to_text().replace("admin@", "robot@"), "another user reaches it in the same way");
+            assert_eq!(text, config.to_text().replace("admin@", "robot@"), "another user gets the same server settings");
         }
     }
 
@@ -461,7 +461,7 @@ contexts: [{name: a, context: {cluster: a, user: me}}, {name: b, context: {clust
         assert_eq!(entry.endpoints, ["https://a"]);
         for (context, problem) in [
             ("b", "unable to read the kubeconfig's certificate-authority"),
-            ("c", "logs in with the program \"aws\""),
+            ("c", "authenticates with the exec plugin \"aws\""),
             ("d", "has no context \"d\""),
             ("", "no current context"),
         ] {
@@ -480,7 +480,7 @@ contexts: [{name: a, context: {cluster: a, user: me}}, {name: b, context: {clust
         std::fs::create_dir_all(&inner).unwrap();
         assert_eq!(nearest_folder(&inner), Some(outer.join(FOLDER)));
         std::os::unix::fs::symlink(outer.join(FOLDER), inner.join(FOLDER)).unwrap();
-        assert_eq!(nearest_folder(&inner), Some(outer.join(FOLDER)), "links are passed over, as others' folders are");
+        assert_eq!(nearest_folder(&inner), Some(outer.join(FOLDER)), "symlinks are skipped");
         std::fs::remove_file(inner.join(FOLDER)).unwrap();
         std::fs::create_dir(inner.join(FOLDER)).unwrap();
         assert_eq!(nearest_folder(&inner), Some(inner.join(FOLDER)));

@@ -1,4 +1,5 @@
-//! Reads the entry of a cluster that Squall did not create. Its server speaks REST, and a program may log its user in.
+//! Reads the kubeconfig entry of an external cluster, which Squall did not create. Such a cluster is accessed over REST
+//! and may use an exec credential plugin.
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -6,68 +7,68 @@ use serde_json::Value;
 use super::{ENDPOINTS, Kubeconfig, bytes, missing};
 use crate::error::Error;
 
-/// A cluster of others, and its user.
+/// An external cluster and the credentials of its user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OtherCluster {
-    /// The URL of its apiserver.
+    /// The URL of the apiserver.
     pub server: String,
-    /// The name in the server's certificate, if it is not that of the URL.
+    /// The name in the server's certificate, if it differs from the host of the URL.
     pub server_name: String,
-    /// The authorities that may have signed the certificate.
+    /// How to verify the server's certificate.
     pub trust: Trust,
-    /// The user's certificate and its key (PEM); empty for one who has none.
+    /// The user's certificate and key (PEM). Both are empty if the user has none.
     pub identity: (Vec<u8>, Vec<u8>),
-    /// The user's token; empty for one who has none.
+    /// The user's token, or empty.
     pub token: String,
-    /// The program that logs the user in, if nothing else does.
+    /// The exec credential plugin, if the user has no other credentials.
     pub login: Option<Login>,
 }
 
-/// The authorities that may have signed the certificate of a server.
+/// How to verify a server's certificate.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trust {
-    /// This authority (PEM).
+    /// Trust this certificate authority (PEM).
     Authority(Vec<u8>),
-    /// One that the machine trusts.
+    /// Trust the system's root certificates.
     System,
-    /// Anybody, as the kubeconfig asks for.
+    /// Skip verification (`insecure-skip-tls-verify`).
     Anybody,
 }
 
-/// A program that logs a user in (Kubernetes: `exec` of `client.authentication.k8s.io`).
+/// An exec credential plugin (Kubernetes: `exec` of `client.authentication.k8s.io`).
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Login {
-    /// The version of the API that it speaks.
+    /// The API version of the plugin's `ExecCredential`.
     #[serde(default)]
     pub api_version: String,
-    /// The program.
+    /// The command to run.
     pub command: String,
-    /// Its arguments.
+    /// The command's arguments.
     #[serde(default)]
     pub args: Option<Vec<String>>,
-    /// Further variables for it.
+    /// Additional environment variables.
     #[serde(default)]
     pub env: Option<Vec<Variable>>,
-    /// How to install it.
+    /// Installation instructions to show if the command is missing.
     #[serde(default)]
     pub install_hint: String,
 }
 
-/// A variable of a program.
+/// An environment variable of an exec credential plugin.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub struct Variable {
-    /// Its name.
+    /// The variable's name.
     pub name: String,
-    /// Its value.
+    /// The variable's value.
     pub value: String,
 }
 
 impl Kubeconfig {
-    /// Returns the cluster of the current context if it may be one of others: Squall's own list their apiservers.
+    /// Returns the current context's cluster as an external cluster, or `None` if it has Squall's endpoints extension.
     ///
     /// # Errors
-    /// If the kubeconfig lacks something, or names a file that cannot be read.
+    /// Fails if the kubeconfig is incomplete or refers to a file that cannot be read.
     pub fn other_cluster(&self) -> Result<Option<OtherCluster>, Error> {
         let (context, cluster) = self.context()?;
         if cluster.extensions.iter().any(|extension| extension.name == ENDPOINTS) {
@@ -76,7 +77,7 @@ impl Kubeconfig {
         let user = self.users.iter().find(|user| user.name == context.user);
         let user = &user.ok_or_else(|| missing("user", &context.user))?.user;
         if !cluster.proxy_url.is_empty() {
-            return Err(Error::Config("clusters behind a proxy (proxy-url) cannot be reached".to_owned()));
+            return Err(Error::Config("clusters behind a proxy (proxy-url) are not supported".to_owned()));
         }
         let authority =
             bytes("certificate-authority", &cluster.certificate_authority_data, &cluster.certificate_authority)?;
@@ -87,7 +88,7 @@ impl Kubeconfig {
         };
         let login = match &user.exec {
             Some(exec) if user.program().is_some() => {
-                let problem = |error| Error::Config(format!("the kubeconfig's exec of {:?}: {error}", context.user));
+                let problem = |error| Error::Config(format!("invalid exec configuration for kubeconfig user {:?}: {error}", context.user));
                 Some(Login::deserialize(exec).map_err(problem)?)
             }
             _ => None,

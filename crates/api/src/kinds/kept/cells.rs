@@ -1,7 +1,7 @@
-//! The cells of a kept kind's table. A description says how each is written: as text with places in braces.
+//! Table cells of schema-defined kinds. Each column's description is a template with placeholders in braces.
 //!
-//! `{.spec.type}` is the value of a field, `{count .spec.taints}` the result of a function, and `{.spec.class|none}` has a
-//! text for a value that is missing.
+//! `{.spec.type}` is the value of a field, `{count .spec.taints}` is the result of a function, and `{.spec.class|none}`
+//! has a fallback for a missing value.
 
 use jiff::Timestamp;
 use serde::Deserialize;
@@ -15,19 +15,19 @@ use crate::labels::Selector;
 use crate::table::or_none;
 use crate::{age, table};
 
-/// The classes that are used when an object names none say so in an annotation.
+/// The annotations that mark a class as the default.
 const DEFAULTS: [&str; 3] = [
     "storageclass.kubernetes.io/is-default-class",
     "storageclass.beta.kubernetes.io/is-default-class",
     "ingressclass.kubernetes.io/is-default-class",
 ];
 
-/// Returns the cell with the name.
+/// Returns the name cell.
 pub(super) fn name(object: &KeptObject) -> String {
     format!("{}{}", object.metadata.name, if is_default_class(object) { " (default)" } else { "" })
 }
 
-/// Whether the object is a class that is used where an object names none.
+/// Returns whether the object is a default class, such as the default `StorageClass`.
 pub(super) fn is_default_class(object: &KeptObject) -> bool {
     let is_marked = |key: &&str| object.metadata.annotations.get(*key).is_some_and(|value| value == "true");
     object.kind().name().ends_with("Class") && DEFAULTS.iter().any(is_marked)
@@ -71,7 +71,7 @@ fn filled(object: &KeptObject, place: &str, now: Timestamp) -> String {
     if text.is_empty() { missing.to_owned() } else { text }
 }
 
-/// Formats a value as it is.
+/// Formats a value without quotes.
 pub(super) fn plain(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),
@@ -80,7 +80,7 @@ pub(super) fn plain(value: &Value) -> String {
     }
 }
 
-/// Returns the texts of a list.
+/// Returns the strings in a list.
 pub(super) fn list(value: Option<&Value>) -> impl Iterator<Item = &str> {
     value.and_then(Value::as_array).into_iter().flatten().filter_map(Value::as_str)
 }
@@ -103,7 +103,7 @@ fn selector(value: Option<&Value>) -> String {
     or_none(&Selector::from_label_selector(selector.as_ref()).unwrap_or_default().to_string())
 }
 
-/// Kubernetes: the ways in which a volume can be used, in a fixed order.
+/// Abbreviates the access modes of a volume, in Kubernetes' fixed order.
 fn access_modes(value: Option<&Value>) -> String {
     let has = |mode: &str| list(value).any(|found| found == mode);
     let modes =
@@ -111,7 +111,7 @@ fn access_modes(value: Option<&Value>) -> String {
     modes.iter().filter(|(mode, _)| has(mode)).map(|(_, short)| *short).collect::<Vec<&str>>().join(",")
 }
 
-/// Formats an amount; `0` if there is none.
+/// Formats a quantity, or returns `0` if there is none.
 pub(super) fn amount(value: Option<&Value>) -> String {
     let amount = value.and_then(|amount| Quantity::deserialize(amount).ok()).unwrap_or_default();
     if amount.string.is_empty() { "0".to_owned() } else { amount.string }

@@ -1,4 +1,4 @@
-//! The defaults of fields that were left out: those in the descriptions, and those that depend on other fields.
+//! Applies defaults to unset fields: the defaults in the schema, and defaults that depend on other fields.
 
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
@@ -11,7 +11,7 @@ use crate::kinds::pod_spec;
 
 type Fields = Map<String, Value>;
 
-/// Fills in the defaults of a message and of those in it.
+/// Applies the defaults of a message and its nested messages.
 pub(super) fn fill(fields: &mut Fields, message: &'static Message) {
     fill_dependent(fields, message.name);
     for field in message.fields {
@@ -36,7 +36,7 @@ pub(super) fn fill(fields: &mut Fields, message: &'static Message) {
     }
 }
 
-/// Whether a field has no value. Go cannot tell the zero value of a field without a pointer from none.
+/// Returns whether a field is unset. In Go, the zero value of a non-pointer field counts as unset.
 fn is_unset(value: Option<&Value>, field: &Field) -> bool {
     match value {
         None | Some(Value::Null) => true,
@@ -48,7 +48,7 @@ fn is_unset(value: Option<&Value>, field: &Field) -> bool {
     }
 }
 
-/// Pods have rules of their own.
+/// Applies the pod spec defaults, which are implemented on the typed `PodSpec`.
 fn fill_pod(value: &mut Value) {
     if let Ok(mut spec) = PodSpec::deserialize(&*value) {
         pod_spec::set_spec_defaults(&mut spec);
@@ -58,7 +58,7 @@ fn fill_pod(value: &mut Value) {
     }
 }
 
-/// The defaults that depend on other fields.
+/// Applies the defaults that depend on other fields.
 fn fill_dependent(fields: &mut Fields, message: &str) {
     let text = |name: &str| fields.get(name).and_then(Value::as_str).unwrap_or_default();
     let is_empty = |name: &str| fields.get(name).and_then(Value::as_array).is_none_or(Vec::is_empty);
@@ -88,7 +88,8 @@ fn set(fields: &mut Fields, name: &str, value: Value) {
     }
 }
 
-/// Kubernetes: the limit of a container is the maximum, and its request is the limit, or else the minimum.
+/// As in Kubernetes, a container's default limit is the maximum, and its default request is the default limit, or else
+/// the minimum.
 fn fill_limits(item: &mut Fields) {
     for (name, sources) in [("default", &["max"][..]), ("defaultRequest", &["default", "min"])] {
         let mut amounts = item.get(name).and_then(Value::as_object).cloned().unwrap_or_default();
@@ -103,7 +104,7 @@ fn fill_limits(item: &mut Fields) {
     }
 }
 
-/// Kubernetes: an autoscaler may double the pods in 15 s, or add four; it may remove all.
+/// As in Kubernetes, an autoscaler may by default double the pods or add four in 15 s, and may remove all of them.
 fn fill_behavior(behavior: &mut Fields) {
     let percent = json!({"type": "Percent", "value": 100, "periodSeconds": 15});
     let pods = json!({"type": "Pods", "value": 4, "periodSeconds": 15});
@@ -119,7 +120,7 @@ fn fill_behavior(behavior: &mut Fields) {
     }
 }
 
-/// The defaults that only objects of the kind itself have, and not the templates for them.
+/// Applies the defaults that top-level objects get but embedded templates do not.
 pub(super) fn of_kind(object: &mut KeptObject) {
     if object.kind().name() != "Job" {
         return;

@@ -1,4 +1,5 @@
-//! A part of an object as Go prints it: errors show values in Kubernetes' own form, with every field under its Go name.
+//! Formats values as Go prints them. Validation errors show Kubernetes' internal types, with every field under its Go
+//! name.
 
 use serde_json::{Map, Value};
 use squall_proto::schema::{Field, Kind, MESSAGES, Message, Shape};
@@ -27,7 +28,7 @@ pub fn of_element(value: &Value, kind: Kind) -> String {
     }
 }
 
-/// Whether Kubernetes has a form of its own for a message. It has none for those that all kinds share.
+/// Returns whether Kubernetes has an internal type for a message. The `meta.v1` types have none.
 fn has_form(message: &Message) -> bool {
     !message.custom_json && !message.name.starts_with("meta.v1.")
 }
@@ -45,7 +46,7 @@ fn entries(fields: &Map<String, Value>, message: &'static Message) -> Vec<String
     for field in message.fields {
         match (field.kind, fields.get(field.json)) {
             (Kind::Message(index), _) if field.json.is_empty() => parts.extend(entries(fields, &MESSAGES[index])),
-            // Go: the metadata are embedded, and have the names of their JSON.
+            // Go embeds the metadata, whose fields keep their JSON names.
             (_, metadata) if field.json == "metadata" => {
                 let metadata = metadata.and_then(Value::as_object).into_iter().flatten();
                 parts.extend(metadata.map(|(key, value)| entry(key, &value.to_string())));

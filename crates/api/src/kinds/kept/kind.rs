@@ -1,29 +1,29 @@
-//! A kept kind, as small to copy and to compare as the others.
+//! The identifier of a schema-defined kind, which is as cheap to copy and compare as other kinds.
 
 use std::fmt;
 
 use squall_proto::schema::{KEPT, KEPT_COUNT, Kept, MESSAGES, Message};
 
-/// A kept kind: its place in [`KEPT`].
+/// A schema-defined kind, represented by its index in [`KEPT`].
 #[derive(Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct KeptKind(usize);
 
 impl KeptKind {
-    /// How many there are.
+    /// The number of schema-defined kinds.
     pub const COUNT: usize = KEPT_COUNT;
 
-    /// Returns the kind at this place in [`KEPT`], of which there are [`KeptKind::COUNT`].
+    /// Returns the kind at `index` in [`KEPT`]. The index must be less than [`Self::COUNT`].
     pub const fn at(place: usize) -> Self {
         Self(place)
     }
 
-    /// Returns the kind whose objects are such messages; the first one if there is none.
+    /// Returns the kind whose objects have this message type, or the first kind if there is none.
     pub(super) fn of(message: &'static Message) -> Self {
-        // By name: a constant may be a copy in each crate that uses it.
+        // Compare by name, because each crate may have its own copy of a constant.
         Self(KEPT.iter().position(|kept| MESSAGES[kept.message].name == message.name).unwrap_or_default())
     }
 
-    /// Returns the place of the kind in [`KEPT`].
+    /// Returns the index of the kind in [`KEPT`].
     pub const fn place(self) -> usize {
         self.0
     }

@@ -1,8 +1,9 @@
-//! Kinds that are described by data: the apiserver stores, checks and shows their objects by it. Controllers of ours act on
-//! some of them, by their types (`typed.rs`); the others are kept for controllers of others.
+//! Schema-defined kinds: kinds that the apiserver stores, validates and prints from a declarative description instead
+//! of a Rust type. Squall's controllers use some of them through typed views (`typed.rs`). The others are stored for
+//! third-party controllers.
 //!
-//! A file in `proto/proto/kept` describes each: its fields, their defaults, its parts and columns. The rules that do not
-//! fit into data are here, by API group.
+//! A file in `proto/proto/kept` describes each kind's fields, defaults, subresources and columns. This module has the
+//! rules that cannot be expressed as data, organized by API group.
 
 mod cells;
 mod defaults;

@@ -1,4 +1,4 @@
-//! An object of a kept kind: typed metadata, and all other fields as JSON in the form in which Go writes them.
+//! An object of a schema-defined kind: typed metadata, and all other fields as JSON in the form that Go serializes.
 
 use jiff::Timestamp;
 use prost::Message;
@@ -14,10 +14,10 @@ use super::{KeptKind, cells, defaults, prepare, warnings};
 use crate::labels::Selector;
 use crate::warnings::Warnings;
 
-/// The field of the metadata in every message.
+/// The protobuf field number of the metadata in every message.
 const METADATA: u32 = 1;
 
-/// An object of a kept kind.
+/// An object of a schema-defined kind.
 #[derive(Debug, Clone, PartialEq)]
 pub struct KeptObject {
     kind: KeptKind,
@@ -47,12 +47,12 @@ impl KeptObject {
             None => ObjectMeta::default(),
         };
         tidy(&mut fields, kind.message()).map_err(serde_json::Error::custom)?;
-        // From here on, every value is one that can be stored.
+        // Ensure that every value can be encoded for storage.
         to_protobuf(&fields, kind.message()).map_err(serde_json::Error::custom)?;
         Ok(Self { kind, metadata, fields })
     }
 
-    /// Decodes a stored object, or one that a client has sent. The error says why it cannot be.
+    /// Decodes an object from protobuf, as stored or as sent by a client.
     pub fn decode(kind: KeptKind, bytes: &[u8]) -> Result<Self, String> {
         let PartialObjectMetadata { metadata } =
             PartialObjectMetadata::decode(bytes).map_err(|error| error.to_string())?;
@@ -64,7 +64,7 @@ impl KeptObject {
     pub fn to_protobuf(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         prost::encoding::message::encode(METADATA, &self.metadata, &mut bytes);
-        // The rules have refused an object that cannot be encoded.
+        // Validation has already rejected objects that cannot be encoded.
         bytes.extend(to_protobuf(&self.fields, self.kind.message()).unwrap_or_default());
         bytes
     }
@@ -74,7 +74,7 @@ impl KeptObject {
         to_protobuf(&self.fields, self.kind.message()).map(drop)
     }
 
-    /// Whether the object is a class that is used where an object names none.
+    /// Returns whether the object is a default class, such as the default `StorageClass`.
     #[must_use]
     pub fn is_default_class(&self) -> bool {
         cells::is_default_class(self)
@@ -86,67 +86,68 @@ impl KeptObject {
         self.kind
     }
 
-    /// Returns the value at a path of field names such as `.spec.replicas`; that of the metadata is not among them.
+    /// Returns the value at a path of field names such as `.spec.replicas`. The metadata is not accessible this way.
     #[must_use]
     pub fn at(&self, path: &str) -> Option<&Value> {
         at(&self.fields, path)
     }
 
-    /// Returns a top-level field and its place.
+    /// Returns a top-level field with its path.
     pub(super) fn place(&self, name: &str) -> Place<'_> {
         Place::root(&self.fields, self.kind.message(), name)
     }
 
-    /// Fills in the fields that were left out.
+    /// Applies defaults to unset fields.
     pub fn set_defaults(&mut self) {
         defaults::fill(&mut self.fields, self.kind.message());
         defaults::of_kind(self);
     }
 
-    /// Drops what a client may not set in a new object.
+    /// Clears the fields that a client may not set in a new object.
     pub fn prepare_create(&mut self) {
         prepare::create(self);
     }
 
-    /// Takes from the old object what a client may not change.
+    /// Copies the fields that a client may not change from the old object.
     pub fn prepare_update(&mut self, old: &Self) {
         prepare::update(self, old);
     }
 
-    /// Takes everything but the status from the old object.
+    /// Copies everything except the status from the old object.
     pub fn take_status(&mut self, old: &Self) {
         prepare::update_status(self, old);
     }
 
-    /// Takes everything but the decision about a certificate from the old object.
+    /// Copies everything except the approval conditions of a `CertificateSigningRequest` from the old object.
     pub fn take_approval(&mut self, old: &Self) {
         prepare::approve(self, old);
     }
 
-    /// Warns about an object that is new, or that replaces the old one.
+    /// Adds warnings on create, or on update if `old` is set.
     pub fn warn(&self, old: Option<&Self>, warnings: &mut Warnings) {
         warnings::warn(self, old, warnings);
     }
 
-    /// Returns the text of a field that field selectors can use; `None` if they cannot.
+    /// Returns the value of a field for field selectors, or `None` if the field is not selectable.
     pub fn selectable(&self, field: &str) -> Option<String> {
         if !self.kind.description().selectable.contains(&field) {
             return None;
         }
         Some(match (self.at(field), field) {
             (Some(Value::String(text)), _) => text.clone(),
-            // Kubernetes: the field of the selector is not that of the object.
+            // In Kubernetes, this selector field has a different name than the object's field.
             (_, "status.successful") => self.at("status.succeeded").map_or_else(|| "0".to_owned(), ToString::to_string),
             _ => String::new(),
         })
     }
 
-    /// Returns nothing: the wanted number of replicas is JSON here (see [`KeptObject::set_replicas`]).
+    /// Always returns `None`, because the replica count is untyped JSON here. Use [`Self::set_replicas`].
     pub fn replicas_mut(&mut self) -> Option<&mut Option<i32>> {
         None
     }
 
-    /// Returns the wanted and the actual number of replicas, and their selector; `None` for a kind without a scale.
+    /// Returns the desired replicas, the current replicas and the selector, or `None` if the kind has no `scale`
+    /// subresource.
     #[must_use]
     pub fn scale(&self) -> Option<(i32, i32, String)> {
         if !self.kind.description().scale {
@@ -158,7 +159,7 @@ impl KeptObject {
         Some((number("spec.replicas").unwrap_or(1), number("status.replicas").unwrap_or(0), selector.to_string()))
     }
 
-    /// Sets the wanted number of replicas. Fails if the kind has no scale.
+    /// Sets the desired number of replicas. Returns `None` if the kind has no `scale` subresource.
     #[must_use]
     pub fn set_replicas(&mut self, replicas: i32) -> Option<()> {
         let spec = self.fields.get_mut("spec").filter(|_| self.kind.description().scale)?.as_object_mut()?;
@@ -166,7 +167,7 @@ impl KeptObject {
         Some(())
     }
 
-    /// Sets a field of the specification, which is made if it is missing. A null removes the field.
+    /// Sets a field of the spec, creating the spec if necessary. A null value removes the field.
     pub fn set_in_spec(&mut self, name: &str, value: Value) {
         let spec = self.fields.entry("spec").or_insert_with(|| Value::Object(Fields::new()));
         if let Some(spec) = spec.as_object_mut() {
@@ -177,7 +178,7 @@ impl KeptObject {
         }
     }
 
-    /// Returns the cells of the object's row, by the kind's own columns.
+    /// Returns the cells of the object's row, using the columns in the kind's description.
     pub fn own_row(&self, now: Timestamp) -> Vec<String> {
         let cells = self.kind.description().columns.iter().map(|column| cells::text(self, column.cell, now));
         std::iter::once(cells::name(self)).chain(cells).collect()

@@ -1,4 +1,4 @@
-//! A part of an object's JSON and its place, for rules that walk through it.
+//! A cursor into an object's JSON that tracks the field path, for validation rules.
 
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
@@ -14,27 +14,27 @@ pub fn at<'a>(fields: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
     names.try_fold(first, |value, name| value.get(name))
 }
 
-/// A value and its place. A value that is missing is null.
+/// A value and its field path. A missing value is null.
 #[derive(Debug, Clone)]
 pub struct Place<'a> {
     /// The value.
     pub value: &'a Value,
-    /// Its place.
+    /// The field path to report in errors.
     pub path: Path,
-    /// The field in the schema; `None` for an entry of a map without a message.
+    /// The field in the schema, or `None` for an entry of a map without a message type.
     field: Option<&'static Field>,
-    /// Whether it is an element of the field's list or map.
+    /// Whether the value is an element of the field's list or map.
     is_element: bool,
 }
 
 impl<'a> Place<'a> {
-    /// Returns a field of an object.
+    /// Returns a top-level field of an object.
     pub fn root(fields: &'a Map<String, Value>, message: &'static Message, name: &str) -> Self {
         let value = fields.get(name).unwrap_or(&Value::Null);
         Self { value, path: Path::new(name), field: message.field(name), is_element: false }
     }
 
-    /// Returns the value under another path: Kubernetes names some in another way.
+    /// Overrides the reported path, for fields that Kubernetes reports under another name.
     pub fn shown_at(self, path: Path) -> Self {
         Self { path, ..self }
     }
@@ -91,12 +91,12 @@ impl<'a> Place<'a> {
         !self.value.is_null()
     }
 
-    /// Returns the text; empty if there is none.
+    /// Returns the value as a string, or an empty string.
     pub fn text(&self) -> &'a str {
         self.value.as_str().unwrap_or_default()
     }
 
-    /// Returns the number; 0 if there is none.
+    /// Returns the value as an integer, or 0.
     pub fn number(&self) -> i64 {
         self.value.as_i64().unwrap_or_default()
     }
@@ -106,7 +106,7 @@ impl<'a> Place<'a> {
         *self.value == Value::Bool(true)
     }
 
-    /// Converts the value to its type; `None` if there is no value.
+    /// Deserializes the value, or returns `None` if it is unset or has another type.
     pub fn typed<T: DeserializeOwned>(&self) -> Option<T> {
         if self.is_set() { T::deserialize(self.value).ok() } else { None }
     }

@@ -1,4 +1,4 @@
-//! The server's own fields of an object on its way to the store.
+//! Sets the server-managed fields of an object before it is stored.
 
 use std::collections::BTreeMap;
 
@@ -12,10 +12,10 @@ use super::place::at;
 const STATUS: &str = "status";
 /// Kubernetes: the annotation in which a DaemonSet counts the changes of its template.
 const TEMPLATE_GENERATION: &str = "deprecated.daemonset.template.generation";
-/// The labels by which a Job knows its pods. The first name of each pair is the old one.
+/// The labels that associate pods with their Job. The first name of each pair is the legacy name.
 const JOB_NAMES: [&str; 2] = ["job-name", "batch.kubernetes.io/job-name"];
 const JOB_UIDS: [&str; 2] = ["controller-uid", "batch.kubernetes.io/controller-uid"];
-/// Kubernetes: these kinds take no labels, annotations or finalizers with a status.
+/// The kinds whose status updates cannot change labels, annotations or finalizers in Kubernetes.
 const ONLY_STATUS: [&str; 6] = [
     "FlowSchema",
     "PriorityLevelConfiguration",
@@ -25,10 +25,10 @@ const ONLY_STATUS: [&str; 6] = [
     "VolumeAttachment",
 ];
 
-/// Prepares a new object: without a status, in its first generation.
+/// Prepares a new object: clears its status and sets its generation to 1.
 pub(super) fn create(object: &mut KeptObject) {
     let kept = object.kind().description();
-    // A VolumeAttachment comes from a controller that may know its status.
+    // The controller that creates a VolumeAttachment may already know its status.
     if kept.status && kept.kind != "VolumeAttachment" {
         object.fields.remove(STATUS);
         restore_form(object);
@@ -45,19 +45,19 @@ pub(super) fn create(object: &mut KeptObject) {
     }
 }
 
-/// Fills in what Go writes although it is empty, and the defaults.
+/// Restores the empty fields that Go serializes, and applies the defaults.
 fn restore_form(object: &mut KeptObject) {
     let message = object.kind().message();
-    // Every value is of its type already.
+    // This cannot fail, because every value already has the right type.
     drop(tidy(&mut object.fields, message));
     defaults::fill(&mut object.fields, message);
 }
 
-/// Prepares a changed object: it keeps its status, and another specification is another generation.
+/// Prepares an updated object: keeps the old status, and increments the generation if the spec has changed.
 pub(super) fn update(object: &mut KeptObject, old: &KeptObject) {
     let kept = object.kind().description();
     if kept.kind == "CertificateSigningRequest" {
-        // Kubernetes: what was asked for cannot be changed.
+        // As in Kubernetes, the signing request cannot be changed.
         object.fields.clone_from(&old.fields);
         return;
     }
@@ -78,7 +78,7 @@ pub(super) fn update(object: &mut KeptObject, old: &KeptObject) {
     }
 }
 
-/// Prepares a changed status: everything else stays.
+/// Prepares a status update: everything except the status keeps its old value.
 pub(super) fn update_status(object: &mut KeptObject, old: &KeptObject) {
     let mut fields = old.fields.clone();
     take(STATUS, &object.fields, &mut fields);
@@ -94,17 +94,17 @@ pub(super) fn update_status(object: &mut KeptObject, old: &KeptObject) {
     }
 }
 
-/// Kubernetes: the conditions that say whether a certificate is granted. They are written through a part of their own.
+/// The conditions that approve or deny a certificate. They are written through the `approval` subresource.
 const DECISIONS: [&str; 2] = ["Approved", "Denied"];
 
-/// Prepares a decision about a certificate: everything but the conditions stays.
+/// Prepares an update of the `approval` subresource, which changes only the conditions.
 pub(super) fn approve(request: &mut KeptObject, old: &KeptObject) {
     let conditions = at(&request.fields, "status.conditions").cloned().unwrap_or_default();
     request.fields.clone_from(&old.fields);
     set_conditions(request, conditions);
 }
 
-/// Takes the decisions about a certificate from the old object: a status does not change them.
+/// Restores the approval conditions from the old object, because a status update may not change them.
 fn keep_decisions(request: &mut KeptObject, old: &KeptObject) {
     let conditions = |object: &KeptObject, are_decisions: bool| {
         let list = at(&object.fields, "status.conditions").and_then(Value::as_array).cloned().unwrap_or_default();
@@ -138,7 +138,7 @@ fn count_template(object: &mut KeptObject, generation: i64) {
     object.metadata.annotations.insert(TEMPLATE_GENERATION.to_owned(), generation.to_string());
 }
 
-/// Returns the map at a path of names, which is made if it is missing.
+/// Returns the map at a path of field names, creating it if necessary.
 fn map_at<'a>(fields: &'a mut Map<String, Value>, path: &[&str]) -> Option<&'a mut Map<String, Value>> {
     path.iter().try_fold(fields, |fields, name| {
         let value = fields.entry(*name).or_insert(Value::Null);
@@ -149,7 +149,7 @@ fn map_at<'a>(fields: &'a mut Map<String, Value>, path: &[&str]) -> Option<&'a m
     })
 }
 
-/// Kubernetes: unless the user does it, the server gives a Job the labels and the selector of its pods.
+/// As in Kubernetes, generates the pod labels and the selector of a Job unless `manualSelector` is set.
 fn select_pods(job: &mut KeptObject) {
     if at(&job.fields, "spec.manualSelector") == Some(&Value::Bool(true)) {
         return;
@@ -167,7 +167,7 @@ fn select_pods(job: &mut KeptObject) {
     }
 }
 
-/// Kubernetes 1.36 takes the number of unavailable pods only where it was there before.
+/// Drops `maxUnavailable` unless the old object already had it, as Kubernetes 1.36 does.
 fn forget_unavailable(set: &mut KeptObject, old: Option<&KeptObject>) {
     const PLACE: &str = "spec.updateStrategy.rollingUpdate.maxUnavailable";
     if old.is_none_or(|old| at(&old.fields, PLACE).is_none())
@@ -178,7 +178,7 @@ fn forget_unavailable(set: &mut KeptObject, old: Option<&KeptObject>) {
     }
 }
 
-/// Kubernetes: a claim names the source of its data in two fields, an old one and a new one.
+/// Keeps a claim's legacy `dataSource` and its `dataSourceRef` in sync, as Kubernetes does.
 fn name_source(claim: &mut KeptObject) {
     let Some(spec) = map_at(&mut claim.fields, &["spec"]) else { return };
     let (old, new) = (spec.get("dataSource").cloned(), spec.get("dataSourceRef").cloned());

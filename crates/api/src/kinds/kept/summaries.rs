@@ -1,4 +1,4 @@
-//! The cells that sum up several fields, each as Kubernetes' printer for its kind writes it.
+//! Table cells that summarize several fields, formatted like Kubernetes' printer for each kind.
 
 use std::collections::BTreeSet;
 
@@ -15,7 +15,7 @@ const UNSET: &str = "<unset>";
 const NONE: &str = "<none>";
 const UNKNOWN: &str = "<unknown>";
 
-/// Returns the result of a function of the whole object; `word` is its argument.
+/// Evaluates a cell function on the whole object.
 pub(super) fn text(object: &KeptObject, function: &str, word: &str, now: Timestamp) -> String {
     match function {
         "phase" if object.metadata.deletion_timestamp.is_some() => "Terminating".to_owned(),
@@ -182,7 +182,7 @@ fn param_ref(binding: &KeptObject) -> String {
     }
 }
 
-/// Formats the metrics of an autoscaler, each with its current and its wanted value.
+/// Formats the metrics of an autoscaler, each with its current and target value.
 fn targets(autoscaler: &KeptObject) -> String {
     const MOST: usize = 2;
     let current = items(autoscaler, "status.currentMetrics");

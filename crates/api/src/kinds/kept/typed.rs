@@ -1,5 +1,5 @@
-//! The Rust types of kept kinds that controllers here read: an object is converted when a controller looks at it. The rules
-//! stay data, so a type has none.
+//! Rust types for the schema-defined kinds that Squall's controllers use. An object is converted when a controller
+//! reads it. Validation and defaults still come from the schema, not from these types.
 
 use squall_proto::apps::v1::{ControllerRevision, DaemonSet, StatefulSet};
 use squall_proto::autoscaling::v2::HorizontalPodAutoscaler;

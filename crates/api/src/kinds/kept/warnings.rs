@@ -1,4 +1,4 @@
-//! Remarks about valid objects: which part of Kubernetes' behavior they miss here, and those that Kubernetes makes.
+//! Warnings for valid objects: Kubernetes' own warnings, and warnings about Kubernetes behavior that Squall lacks.
 
 use squall_proto::core::v1::PodTemplateSpec;
 use squall_proto::resource::Quantity;
@@ -10,7 +10,7 @@ use crate::kinds::pod_warnings;
 use crate::quantity;
 use crate::warnings::Warnings;
 
-/// The sources of volumes that Kubernetes no longer has.
+/// The volume sources that Kubernetes has removed.
 const GONE: [(&str, &str); 6] = [
     ("cephfs", "deprecated in v1.28, non-functional in v1.31+"),
     ("photonPersistentDisk", "deprecated in v1.11, non-functional in v1.16+"),
@@ -23,7 +23,7 @@ const INGRESS_CLASS: &str = "kubernetes.io/ingress.class";
 const STORAGE_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 const MOUNT_OPTIONS: &str = "volume.beta.kubernetes.io/mount-options";
 
-/// Warns about an object that is new, or that replaces the old one.
+/// Adds warnings on create, or on update if `old` is set.
 pub(super) fn warn(object: &KeptObject, old: Option<&KeptObject>, warnings: &mut Warnings) {
     let (kept, is_new) = (object.kind().description(), old.is_none());
     if is_new && !kept.without.is_empty() {
@@ -35,7 +35,7 @@ pub(super) fn warn(object: &KeptObject, old: Option<&KeptObject>, warnings: &mut
         "StatefulSet" => {
             template(&spec.child("template"), is_changed, warnings);
             for claim in spec.child("volumeClaimTemplates").items() {
-                // Kubernetes' own places.
+                // Kubernetes uses a different path on update than on create.
                 let shown = if is_new { claim.clone() } else { claim.child("Spec") };
                 claim_size(&shown, &claim.child("spec"), warnings);
             }
@@ -103,7 +103,7 @@ fn volume(object: &KeptObject, spec: &Place<'_>, warnings: &mut Warnings) {
     }
 }
 
-/// Warns about a claim to a part of a byte.
+/// Warns about a claim for a fractional number of bytes.
 fn claim_size(shown: &Place<'_>, spec: &Place<'_>, warnings: &mut Warnings) {
     for field in ["requests", "limits"] {
         let Some(size) = spec.child("resources").child(field).child("storage").typed::<Quantity>() else { continue };

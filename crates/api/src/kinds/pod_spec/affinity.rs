@@ -84,7 +84,7 @@ fn validate_node(affinity: &NodeAffinity, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Validates the choice of nodes that a pod or a volume must be on.
+/// Validates the required node selector of a pod or volume.
 pub fn validate_node_selector(selector: &NodeSelector, path: &Path, errors: &mut Errors) {
     let path = path.child("nodeSelectorTerms");
     if selector.node_selector_terms.is_empty() {
@@ -101,7 +101,8 @@ fn validate_weight(weight: i32, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Kubernetes: the values of a preference may be no label values; it then prefers nothing.
+/// Validates a node selector term. As in Kubernetes, a preferred term may contain invalid label values, which match
+/// nothing.
 fn validate_node_term(term: &NodeSelectorTerm, checks_values: bool, path: &Path, errors: &mut Errors) {
     for (index, requirement) in term.match_expressions.iter().enumerate() {
         validate_expression(requirement, checks_values, &path.child("matchExpressions").index(index), errors);
@@ -183,7 +184,7 @@ fn validate_pod_term(term: &PodAffinityTerm, path: &Path, errors: &mut Errors) {
     errors.named(&key, &term.topology_key, names::qualified_name);
 }
 
-/// Validates `matchLabelKeys` and `mismatchLabelKeys`. The selector has the requirements that come from them already.
+/// Validates `matchLabelKeys` and `mismatchLabelKeys`. Their requirements have already been merged into the selector.
 pub(super) fn validate_label_keys(
     matching: &[String],
     mismatching: &[String],

@@ -1,4 +1,4 @@
-//! The annotations that say something about a pod.
+//! Validates the pod annotations that have a meaning in Kubernetes.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -9,11 +9,11 @@ use crate::field::{Errors, Path};
 
 pub(super) const MIRROR: &str = "kubernetes.io/config.mirror";
 const DELETION_COST: &str = "controller.kubernetes.io/pod-deletion-cost";
-/// The annotation that asked for a seccomp profile of a pod, before there was a field.
+/// The legacy annotation for the seccomp profile of a pod.
 pub const SECCOMP_POD: &str = "seccomp.security.alpha.kubernetes.io/pod";
-/// The beginning of the same for a container, whose name follows.
+/// The prefix of the legacy annotation for the seccomp profile of a container. The container's name follows.
 pub const SECCOMP_CONTAINER: &str = "container.seccomp.security.alpha.kubernetes.io/";
-/// The beginning of the annotation that asked for an AppArmor profile of a container, whose name follows.
+/// The prefix of the legacy annotation for the AppArmor profile of a container. The container's name follows.
 pub const APP_ARMOR: &str = "container.apparmor.security.beta.kubernetes.io/";
 
 /// Validates the annotations of a pod or a template.
@@ -46,7 +46,7 @@ pub fn validate_annotations(annotations: &BTreeMap<String, String>, spec: &PodSp
     }
 }
 
-/// Kubernetes: no plus sign and no leading zeros.
+/// Returns whether `text` is a valid deletion cost. As in Kubernetes, plus signs and leading zeros are invalid.
 fn is_cost(text: &str) -> bool {
     let begins_well = text == "0" || text.starts_with(|first: char| first == '-' || ('1'..='9').contains(&first));
     begins_well && text.parse::<i32>().is_ok()

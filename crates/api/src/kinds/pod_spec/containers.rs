@@ -13,7 +13,7 @@ use crate::field::{Errors, Path};
 use crate::names;
 
 const RESTART_POLICIES: [&str; 3] = ["Always", "Never", "OnFailure"];
-/// Most restart rules of a container, and most exit codes of a rule.
+/// The maximum number of restart rules of a container, and of exit codes in a rule.
 const MAX_RULES: usize = 20;
 const MAX_EXIT_CODES: usize = 255;
 
@@ -22,7 +22,7 @@ pub(super) fn validate(spec: &PodSpec, context: &Context<'_>, path: &Path, error
     validate_init(spec, context, &path.child("initContainers"), errors);
 }
 
-/// Kubernetes: images of pods have no white space around them. Those of templates may.
+/// Rejects white space around image names. As in Kubernetes, this applies to pods but not to templates.
 pub(super) fn validate_images(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     for (list, containers) in [("containers", &spec.containers), ("initContainers", &spec.init_containers)] {
         for (index, container) in containers.iter().enumerate() {
@@ -62,7 +62,7 @@ fn validate_init(spec: &PodSpec, context: &Context<'_>, path: &Path, errors: &mu
         if !container.name.is_empty() && !seen.insert(&container.name) {
             errors.duplicate(&path.child("name"), &container.name);
         }
-        // They run one after the other, so that each may have the same port.
+        // Init containers run sequentially, so they may use the same host port.
         ports::validate_host_ports(std::slice::from_ref(container), list, errors);
         if is_sidecar(container) {
             handlers::validate(container, context, &path, errors);
@@ -79,13 +79,13 @@ fn validate_init(spec: &PodSpec, context: &Context<'_>, path: &Path, errors: &mu
     }
 }
 
-/// Returns an ephemeral container as any other. Their messages have the same fields.
+/// Converts an ephemeral container to a regular container. The two messages have the same fields.
 #[must_use]
 pub fn as_container(ephemeral: &EphemeralContainer) -> Container {
     Container::decode(ephemeral.ephemeral_container_common.encode_to_vec().as_slice()).unwrap_or_default()
 }
 
-/// Gives a pod these ephemeral containers, among which must be those that it has (Kubernetes:
+/// Sets the ephemeral containers of a pod. The new list must include the existing containers unchanged (Kubernetes:
 /// `ValidatePodEphemeralContainersUpdate`).
 pub fn add_ephemeral(pod: &mut Pod, mut wanted: Vec<EphemeralContainer>, errors: &mut Errors) {
     let (spec, list) = (&pod.spec, Path::new("spec").child("ephemeralContainers"));

@@ -6,12 +6,12 @@ use squall_proto::core::v1::{
 
 use super::resources;
 
-/// Kubernetes: files of config maps, secrets and fields can be read by all.
+/// Kubernetes' default mode for ConfigMap, Secret and downward API files.
 const FILE_MODE: i32 = 0o644;
-/// Kubernetes: a token lives an hour.
+/// Kubernetes' default lifetime of a projected token.
 const TOKEN_SECONDS: i64 = 3_600;
 
-/// Fills in the defaults of a spec, wherever it is.
+/// Applies the defaults that both pods and templates get.
 pub fn set_spec_defaults(spec: &mut PodSpec) {
     default(&mut spec.restart_policy, "Always");
     default(&mut spec.dns_policy, "ClusterFirst");
@@ -20,7 +20,7 @@ pub fn set_spec_defaults(spec: &mut PodSpec) {
     if spec.service_account_name.is_empty() {
         spec.service_account_name.clone_from(&spec.service_account);
     }
-    // Its old name.
+    // `serviceAccount` is the deprecated alias of `serviceAccountName`.
     spec.service_account.clone_from(&spec.service_account_name);
     spec.security_context.get_or_insert_default();
     spec.volumes.iter_mut().for_each(set_volume_defaults);
@@ -30,7 +30,7 @@ pub fn set_spec_defaults(spec: &mut PodSpec) {
 /// Fills in the defaults that only pods get, and templates do not.
 pub fn set_pod_defaults(spec: &mut PodSpec) {
     if let Some(grace) = spec.termination_grace_period_seconds.as_mut().filter(|grace| **grace < 0) {
-        // Kubernetes: as short as possible.
+        // Kubernetes turns a negative grace period into the shortest one.
         *grace = 1;
     }
     for container in spec.init_containers.iter_mut().chain(&mut spec.containers) {
@@ -84,8 +84,8 @@ fn set_variable_defaults(variable: &mut EnvVar) {
     }
 }
 
-/// Kubernetes: an image with the tag `latest` or without a tag is always pulled; with another tag or a digest, only if
-/// absent. So is what is no name of an image.
+/// Returns Kubernetes' default pull policy: `Always` for the tag `latest` or no tag, and `IfNotPresent` for another
+/// tag, a digest or an invalid image name.
 fn default_pull_policy(image: &str) -> &'static str {
     if image.is_empty() || image.contains(char::is_whitespace) {
         return "IfNotPresent";

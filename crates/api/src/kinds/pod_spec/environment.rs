@@ -1,4 +1,4 @@
-//! Environment variables and the fields that they, and files, may refer to.
+//! Validates environment variables and downward API references.
 
 use squall_proto::core::v1::{
     Container, EnvFromSource, EnvVar, EnvVarSource, FileKeySelector, LocalObjectReference, ObjectFieldSelector,
@@ -9,7 +9,7 @@ use super::{containers_of, paths};
 use crate::field::{Errors, Path};
 use crate::names;
 
-/// The fields that a variable may have.
+/// The pod fields that an environment variable may refer to.
 const VARIABLE_FIELDS: [&str; 9] = [
     "metadata.name",
     "metadata.namespace",
@@ -21,10 +21,10 @@ const VARIABLE_FIELDS: [&str; 9] = [
     "status.podIP",
     "status.podIPs",
 ];
-/// The fields that a file may have.
+/// The pod fields that a downward API file may refer to.
 pub(super) const FILE_FIELDS: [&str; 5] =
     ["metadata.annotations", "metadata.labels", "metadata.name", "metadata.namespace", "metadata.uid"];
-/// The fields of a pod that have a name at all.
+/// All pod field labels that Kubernetes recognizes.
 const KNOWN_FIELDS: [&str; 15] = [
     "metadata.annotations",
     "metadata.labels",
@@ -132,7 +132,7 @@ fn validate_file(file: &FileKeySelector, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// A variable from a file needs an empty directory that the containers share.
+/// Validates that each `fileKeyRef` refers to an `emptyDir` volume.
 pub(super) fn validate_file_volumes(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     let volumes: std::collections::HashMap<_, _> =
         spec.volumes.iter().map(|volume| (&volume.name, &volume.volume_source)).collect();
@@ -166,7 +166,7 @@ fn validate_from(source: &EnvFromSource, list: &Path, index: usize, errors: &mut
         if object.name.is_empty() {
             errors.required(&path, "");
         } else {
-            // As the beginning of a name, which may end in a hyphen.
+            // Kubernetes validates this as a name prefix, which may end in a hyphen.
             errors.named(&path, object.name.strip_suffix('-').unwrap_or(&object.name), names::dns1123_subdomain);
         }
     }
@@ -201,7 +201,7 @@ pub(super) fn validate_field(field: &ObjectFieldSelector, allowed: &[&str], path
         errors.invalid(&name, &text, &format!("error converting fieldPath: {problem}"));
         return;
     }
-    // Old clients send it.
+    // Old clients send `spec.host`.
     let text = if text == "spec.host" { "spec.nodeName" } else { text };
     match subscripted {
         Some(("metadata.annotations", key)) => errors.named(path, &key.to_lowercase(), names::qualified_name),
@@ -216,7 +216,7 @@ fn subscript(text: &str) -> Option<(&str, &str)> {
     text.strip_suffix("']")?.split_once("['").filter(|(field, _)| !field.is_empty())
 }
 
-/// Validates a reference to a resource of a container. A file must say of which container.
+/// Validates a reference to a container's resource. A downward API file must name the container.
 pub(super) fn validate_resource(field: &ResourceFieldSelector, is_file: bool, path: &Path, errors: &mut Errors) {
     let name = field.resource.as_str();
     let is_huge = ["requests.hugepages-", "limits.hugepages-"].iter().any(|prefix| name.starts_with(prefix));

@@ -19,7 +19,7 @@ pub(super) fn validate(container: &Container, context: &Context<'_>, path: &Path
     }
 }
 
-/// Reports probes and hooks of an init container that ends before the others start.
+/// Rejects probes and hooks on an init container that is not a sidecar.
 pub(super) fn forbid(container: &Container, path: &Path, errors: &mut Errors) {
     let lifecycle = [("lifecycle", container.lifecycle.is_some())];
     let probes = probes(container).map(|(name, probe)| (name, probe.is_some()));
@@ -75,7 +75,7 @@ fn validate_lifecycle(lifecycle: &Lifecycle, context: &Context<'_>, path: &Path,
     }
 }
 
-/// The ways to ask a container.
+/// The possible actions of a probe or lifecycle hook.
 struct Handler<'a> {
     exec: Option<&'a ExecAction>,
     http_get: Option<&'a HttpGetAction>,
@@ -95,7 +95,7 @@ impl<'a> Handler<'a> {
         }
     }
 
-    /// The first one given is checked; every further one is too many.
+    /// Validates the first action that is set, and rejects any others.
     fn validate(&self, context: &Context<'_>, path: &Path, errors: &mut Errors) {
         let given = [
             ("exec", self.exec.is_some()),

@@ -1,7 +1,8 @@
-//! Defaults and validation of a pod's spec, whether in a pod or in the template of a workload.
+//! Defaults and validation of a pod spec, in a pod or in the template of a workload.
 //!
-//! The rules, their order and their messages are Kubernetes' (1.36, `pkg/apis/core/validation`), slips of its field
-//! names included. `tests/tests/interfaces/validation` has a table of cases, each with the answer of the real one.
+//! The rules, their order and their messages match Kubernetes 1.36 (`pkg/apis/core/validation`), including its mistakes
+//! in field names. `tests/tests/interfaces/validation` has a table of cases with the responses of a real Kubernetes
+//! apiserver.
 
 mod affinity;
 mod annotations;
@@ -54,12 +55,12 @@ struct Context<'a> {
     grace: Option<i64>,
     /// The restart policy of the pod.
     restart_policy: &'a str,
-    /// Whether the pod has the users of its node.
+    /// Whether the pod uses the host's user namespace.
     host_users: bool,
 }
 
 impl<'a> Context<'a> {
-    /// Collects the parts of a spec, and validates its volumes.
+    /// Builds the context for a spec, and validates its volumes.
     fn of(spec: &'a PodSpec, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) -> Self {
         Self {
             volumes: volumes::validate(&spec.volumes, pod, &path.child("volumes"), errors),
@@ -71,7 +72,7 @@ impl<'a> Context<'a> {
     }
 }
 
-/// Validates a spec. `pod` is the metadata of its pod, unless it belongs to a template.
+/// Validates a spec. `pod` is the pod's metadata, or `None` for a template.
 pub fn validate_spec(spec: &PodSpec, pod: Option<&ObjectMeta>, path: &Path, errors: &mut Errors) {
     if spec.termination_grace_period_seconds.is_none() {
         errors.required(&path.child("terminationGracePeriodSeconds"), "");
@@ -100,7 +101,7 @@ pub fn validate_spec(spec: &PodSpec, pod: Option<&ObjectMeta>, path: &Path, erro
     environment::validate_file_volumes(spec, path, errors);
 }
 
-/// Validates the spec of a pod: what holds in a template, and what does not need to.
+/// Validates the spec of a pod: the rules for templates, and the rules that apply only to pods.
 pub fn validate_pod(spec: &PodSpec, metadata: &ObjectMeta, path: &Path, errors: &mut Errors) {
     validate_spec(spec, Some(metadata), path, errors);
     volumes::validate_tokens(spec, path, errors);

@@ -45,12 +45,12 @@ fn validate_mounts(container: &Container, volumes: &Volumes<'_>, list: &Path, er
     }
 }
 
-/// Returns the paths of the names. The last one of equal names counts.
+/// Returns the paths of (name, path) pairs. If a name occurs twice, the last pair wins.
 fn last_of_each<'a>(pairs: impl Iterator<Item = (&'a String, &'a String)>) -> HashSet<&'a String> {
     pairs.collect::<HashMap<_, _>>().into_values().collect()
 }
 
-/// Kubernetes names the list, without the index, in some of these.
+/// Validates `subPath` and `subPathExpr`. Kubernetes omits the list index in some of these errors.
 fn validate_parts(mount: &VolumeMount, list: &Path, path: &Path, errors: &mut Errors) {
     if !mount.sub_path.is_empty() {
         paths::descending(&mount.sub_path, &list.child("subPath"), errors);

@@ -1,4 +1,4 @@
-//! Names in a spec, and its other small fields.
+//! Validates the name fields and other simple fields of a pod spec.
 
 use squall_proto::core::v1::PodSpec;
 

@@ -1,4 +1,4 @@
-//! Names and addresses that a pod's network gets.
+//! Validates the DNS configuration, host aliases and hostname of a pod.
 
 use squall_proto::core::v1::{HostAlias, PodSpec};
 
@@ -6,7 +6,7 @@ use crate::addresses;
 use crate::field::{Errors, Path};
 use crate::names::{dns1123_subdomain, dns1123_subdomain_with_underscore};
 
-/// Most servers, domains and characters of domains (Kubernetes: the bounds of Linux' libc).
+/// The limits on nameservers, search domains and search list length. Kubernetes takes them from Linux's libc.
 const MAX_SERVERS: usize = 3;
 const MAX_SEARCHES: usize = 32;
 const MAX_SEARCH_BYTES: usize = 2_048;

@@ -48,7 +48,7 @@ pub fn validate_port(port: &IntOrString, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Reports a port of the node that is asked for twice.
+/// Reports a host port that is requested twice.
 pub(super) fn validate_host_ports(containers: &[Container], path: &Path, errors: &mut Errors) {
     let mut seen = HashSet::new();
     for (index, container) in containers.iter().enumerate() {
@@ -62,7 +62,8 @@ pub(super) fn validate_host_ports(containers: &[Container], path: &Path, errors:
     }
 }
 
-/// A pod with its node's network has its ports there. In a template, a default may still fill them in.
+/// Validates that `hostPort` equals `containerPort` when `hostNetwork` is set. A template may leave `hostPort` to be
+/// defaulted.
 pub(super) fn validate_host_network(spec: &PodSpec, is_pod: bool, path: &Path, errors: &mut Errors) {
     if !spec.host_network {
         return;

@@ -1,4 +1,4 @@
-//! Resources of containers and of whole pods.
+//! Validates container and pod-level resources.
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 
@@ -15,7 +15,7 @@ type Amounts = BTreeMap<String, Quantity>;
 type NameRule = fn(&str, &Path, &mut Errors);
 
 const HUGE_PAGES: &str = "hugepages-";
-/// Unprefixed names that exist, whether or not a container may ask for them.
+/// The standard unprefixed resource names, including those that containers cannot request.
 const STANDARD: [&str; 20] = [
     "cpu",
     "memory",
@@ -38,7 +38,7 @@ const STANDARD: [&str; 20] = [
     "services.nodeports",
     "services.loadbalancers",
 ];
-/// Resources that are numbers of objects; the others are amounts.
+/// The resources that count objects and must be integers.
 pub const COUNTED: [&str; 9] = [
     "pods",
     "resourcequotas",
@@ -57,12 +57,12 @@ pub(super) fn validate(resources: &ResourceRequirements, claims: &BTreeSet<&str>
     validate_claims(&resources.claims, claims, &path.child("claims"), errors);
 }
 
-/// Validates the resources that a pod's sandbox takes.
+/// Validates a pod's overhead.
 pub fn validate_overhead(overhead: &Amounts, path: &Path, errors: &mut Errors) {
     validate_amounts(overhead, &Amounts::new(), container_name, path, errors);
 }
 
-/// Validates the resources of a pod as a whole.
+/// Validates pod-level resources.
 pub(super) fn validate_pod(spec: &PodSpec, claims: &BTreeSet<&str>, path: &Path, errors: &mut Errors) {
     let Some(resources) = &spec.resources else { return };
     let path = path.child("resources");
@@ -106,7 +106,8 @@ fn validate_amounts(limits: &Amounts, requests: &Amounts, name: NameRule, path: 
     }
 }
 
-/// Validates an amount: not negative, whole if the resource is counted, and whole pages.
+/// Validates a quantity. It must not be negative, must be an integer for a counted resource, and must be a multiple of
+/// the page size for huge pages.
 pub fn validate_amount(resource: &str, amount: &Quantity, path: &Path, errors: &mut Errors) {
     errors.quantity(path, amount);
     let Some(Milli(value)) = quantity::parse(amount) else { return };
@@ -140,7 +141,7 @@ fn compare(resource: &str, request: &Quantity, limit: &Quantity, path: &Path, er
     errors.invalid(path, &request.string, &detail);
 }
 
-/// Kubernetes: names without a prefix, and those of `kubernetes.io/`, are its own.
+/// Returns whether a resource is native to Kubernetes: unprefixed or under `kubernetes.io/`.
 fn is_native(resource: &str) -> bool {
     !resource.contains('/') || resource.contains("kubernetes.io/")
 }
@@ -157,7 +158,7 @@ pub fn may_overcommit(resource: &str) -> bool {
     is_native(resource) && !resource.starts_with(HUGE_PAGES)
 }
 
-/// Checks that a resource exists. Reports whether it does.
+/// Validates a resource name and returns whether it is valid.
 pub fn resource_name(resource: &str, path: &Path, errors: &mut Errors) -> bool {
     let problems = names::qualified_name(resource);
     let is_known = resource.contains('/')
@@ -173,7 +174,7 @@ pub fn resource_name(resource: &str, path: &Path, errors: &mut Errors) -> bool {
     problems.is_empty()
 }
 
-/// Checks that a container can ask for a resource.
+/// Validates the name of a resource that a container requests.
 pub fn container_name(resource: &str, path: &Path, errors: &mut Errors) {
     resource_name(resource, path, errors);
     let is_standard = ["cpu", "memory", "ephemeral-storage"].contains(&resource) || resource.starts_with(HUGE_PAGES);
@@ -191,7 +192,7 @@ fn pod_name(resource: &str, path: &Path, errors: &mut Errors) {
 }
 
 fn validate_claims(claims: &[ResourceClaim], known: &BTreeSet<&str>, path: &Path, errors: &mut Errors) {
-    // Whole claims, claims of which a part was named, and the parts.
+    // The claims referenced as a whole, the claims referenced by request, and the (claim, request) pairs.
     let (mut whole, mut partly, mut parts) = (HashSet::new(), HashSet::new(), HashSet::new());
     for (index, claim) in claims.iter().enumerate() {
         let path = path.index(index);
@@ -226,7 +227,8 @@ fn validate_claims(claims: &[ResourceClaim], known: &BTreeSet<&str>, path: &Path
     }
 }
 
-/// The pod as a whole asks for no less than its containers together, and allows no less than any of them.
+/// Validates that pod-level requests cover the sum of the container requests, and that no container limit exceeds the
+/// pod-level limit.
 fn validate_sums(spec: &PodSpec, resources: &ResourceRequirements, path: &Path, errors: &mut Errors) {
     let sums = of_containers(spec, |resources| &resources.requests, &[]);
     for (resource, amount) in &resources.requests {
@@ -253,8 +255,8 @@ fn text(resource: &str, amount: Milli) -> String {
     if resource == "cpu" { quantity::decimal(amount) } else { quantity::binary(amount) }
 }
 
-/// Fills in the resources of a pod as a whole, if some of them are given: huge pages allowed to its containers, and
-/// requests as of its containers, or else as the limits.
+/// Applies defaults to pod-level resources, if any are set. Huge page limits default to the sum of the container
+/// limits. Requests default to the sum of the container requests, or else to the pod-level limits.
 pub(super) fn set_pod_defaults(spec: &mut PodSpec) {
     let Some(mut resources) = spec.resources.take() else { return };
     if !resources.limits.is_empty() || !resources.requests.is_empty() {
@@ -278,7 +280,7 @@ pub(super) fn set_pod_defaults(spec: &mut PodSpec) {
     spec.resources = Some(resources);
 }
 
-/// Whether a pod as a whole may ask for a resource.
+/// Returns whether a resource can be set at the pod level.
 pub(super) fn is_of_pods(resource: &str) -> bool {
     ["cpu", "memory"].contains(&resource) || resource.starts_with(HUGE_PAGES)
 }

@@ -1,4 +1,4 @@
-//! Gates, tolerations and groups: when a pod may be scheduled and where it may stay.
+//! Validates readiness gates, scheduling gates and tolerations.
 
 use std::collections::HashSet;
 
@@ -61,7 +61,7 @@ fn validate_toleration(toleration: &Toleration, path: &Path, errors: &mut Errors
             errors.invalid(&operator, &toleration.value, "value must be empty when `operator` is 'Exists'");
         }
         "Exists" => {}
-        // Kubernetes knows these two, and does not allow them yet.
+        // Kubernetes defines these two operators but does not allow them yet.
         "Lt" | "Gt" => {
             errors.not_supported(&operator, &toleration.operator, &["Equal", "Exists", "Lt", "Gt"]);
         }

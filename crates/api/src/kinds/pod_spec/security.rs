@@ -16,7 +16,7 @@ const PROFILES: [&str; 3] = ["Localhost", "RuntimeDefault", "Unconfined"];
 const SYSCTL: &str = "^([a-z0-9]([-_a-z0-9]*[a-z0-9])?[\\./])*[a-z0-9]([-_a-z0-9]*[a-z0-9])?$";
 const MAX_SYSCTL: usize = 253;
 
-/// Validates the context of a pod.
+/// Validates the security context of a pod.
 pub(super) fn validate_pod(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     let Some(context) = &spec.security_context else { return };
     validate_ids(context, path, errors);
@@ -39,7 +39,7 @@ pub(super) fn validate_pod(spec: &PodSpec, path: &Path, errors: &mut Errors) {
         errors.one_of(&path.child("supplementalGroupsPolicy"), policy, &["Merge", "Strict"]);
     }
     if let Some(policy) = &context.se_linux_change_policy {
-        // Kubernetes: another policy needs a feature that is off.
+        // In Kubernetes, the other policy requires a feature gate that is off.
         errors.one_of(&path.child("seLinuxChangePolicy"), policy, &["Recursive"]);
     }
 }
@@ -101,7 +101,7 @@ fn validate_sysctls(sysctls: &[Sysctl], spec: &PodSpec, path: &Path, errors: &mu
     }
 }
 
-/// Parameters of the kernel's queues, semaphores and shared memory.
+/// The sysctls in the IPC namespace: message queues, semaphores and shared memory.
 const IPC: [&str; 10] = [
     "kernel.sem",
     "kernel.shmall",
@@ -127,7 +127,7 @@ fn is_sysctl(name: &str) -> bool {
     name.len() <= MAX_SYSCTL && name.split(['.', '/']).all(is_segment)
 }
 
-/// Validates the context of a container.
+/// Validates the security context of a container.
 pub(super) fn validate(context: &SecurityContext, host_users: bool, path: &Path, errors: &mut Errors) {
     validate_id(context.run_as_user, &path.child("runAsUser"), errors);
     validate_id(context.run_as_group, &path.child("runAsGroup"), errors);
@@ -198,7 +198,7 @@ fn validate_app_armor(profile: &AppArmorProfile, path: &Path, errors: &mut Error
     }
 }
 
-/// A pod with users of its own shares no other namespace with its node.
+/// Validates that a pod with its own user namespace shares no other namespace with the host.
 pub(super) fn validate_host_users(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     if spec.host_users != Some(false) {
         return;
@@ -215,7 +215,7 @@ pub(super) fn validate_host_users(spec: &PodSpec, path: &Path, errors: &mut Erro
     }
 }
 
-/// Annotations that say the same as a field must say the same.
+/// Validates that the legacy seccomp and AppArmor annotations agree with the corresponding fields.
 pub(super) fn validate_annotated(
     annotations: &BTreeMap<String, String>,
     spec: &PodSpec,
@@ -297,7 +297,7 @@ impl<'a> PrintedProfile<'a> {
     }
 }
 
-/// A context as Kubernetes prints it in messages.
+/// A security context as Kubernetes prints it in messages.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
 struct Printed<'a> {

@@ -26,7 +26,7 @@ pub(super) fn validate(constraints: &[TopologySpreadConstraint], path: &Path, er
         if !["DoNotSchedule", "ScheduleAnyway"].contains(&when.as_str()) {
             errors.not_supported(&path.child("whenUnsatisfiable"), when, &["DoNotSchedule", "ScheduleAnyway"]);
         }
-        // Each but the last of the same kind is reported.
+        // Report every duplicate except the last.
         if last.get(&kind(constraint)).is_some_and(|last| *last > index) {
             let pair = format!("{{{}, {when}}}", constraint.topology_key);
             errors.duplicate(&path.child("{topologyKey, whenUnsatisfiable}"), &pair);

@@ -6,7 +6,8 @@ use super::{annotations, security, validate_spec};
 use crate::field::{Errors, Path};
 use crate::labels::Selector;
 
-/// Validates the template of a workload. `workload` is its name in Kubernetes' message. No selector selects nothing.
+/// Validates the template of a workload. `workload` is the kind name in Kubernetes' message. A missing selector selects
+/// nothing.
 pub fn validate_template(
     template: &PodTemplateSpec,
     selector: Option<&Selector>,
@@ -30,7 +31,7 @@ pub fn validate_template(
     }
 }
 
-/// Validates a pod template, whatever its pods are for.
+/// Validates the parts of a pod template that do not depend on the workload kind.
 pub fn validate_template_spec(template: &PodTemplateSpec, path: &Path, errors: &mut Errors) {
     let (metadata, spec) = (&template.metadata, &template.spec);
     crate::labels::validate(&metadata.labels, &path.child("labels"), errors);

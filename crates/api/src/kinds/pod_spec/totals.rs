@@ -1,4 +1,4 @@
-//! The total needs of a pod: its containers together, the resources of the pod as a whole, and its overhead.
+//! The total resources of a pod, computed from its containers, its pod-level resources and its overhead.
 
 use std::collections::BTreeMap;
 
@@ -10,11 +10,11 @@ use crate::quantity::{self, Milli};
 
 /// Amounts by resource.
 pub type Totals<'a> = BTreeMap<&'a str, Milli>;
-/// Chooses the requests or the limits of a container.
+/// Selects either the requests or the limits of a container.
 type Side = fn(&ResourceRequirements) -> &BTreeMap<String, Quantity>;
 
-/// Returns what a pod requests (Kubernetes: `PodRequests`). `missing` has the amounts that count for a container that
-/// says nothing about a resource.
+/// Returns the total requests of a pod (Kubernetes: `PodRequests`). `defaults` has the amounts to assume for a
+/// container that does not request a resource.
 #[must_use]
 pub fn pod_requests<'a>(spec: &'a PodSpec, missing: &[(&'a str, Milli)]) -> Totals<'a> {
     let mut sum = without_overhead(spec, |resources| &resources.requests, missing);
@@ -22,7 +22,7 @@ pub fn pod_requests<'a>(spec: &'a PodSpec, missing: &[(&'a str, Milli)]) -> Tota
     sum
 }
 
-/// Returns the limits of a pod (Kubernetes: `PodLimits`). Overhead raises those that there are.
+/// Returns the total limits of a pod (Kubernetes: `PodLimits`). Overhead is added only to limits that are set.
 #[must_use]
 pub fn pod_limits(spec: &PodSpec) -> Totals<'_> {
     let mut sum = without_overhead(spec, |resources| &resources.limits, &[]);
@@ -34,15 +34,15 @@ pub fn pod_limits(spec: &PodSpec) -> Totals<'_> {
     sum
 }
 
-/// Whether the pod as a whole asks for resources, or limits them (Kubernetes: `IsPodLevelResourcesSet`).
+/// Returns whether the pod has pod-level requests or limits (Kubernetes: `IsPodLevelResourcesSet`).
 #[must_use]
 pub fn has_resources(spec: &PodSpec) -> bool {
     let mut names = spec.resources.iter().flat_map(|whole| whole.requests.keys().chain(whole.limits.keys()));
     names.any(|name| resources::is_of_pods(name))
 }
 
-/// Returns the requests or limits of a pod as its LimitRange counts them. What the pod as a whole says replaces what
-/// its containers say.
+/// Returns the requests or limits of a pod as a LimitRange counts them. Pod-level resources override the container
+/// totals.
 pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, missing: &[(&'a str, Milli)]) -> Totals<'a> {
     let mut sum = of_containers(spec, side, missing);
     let whole = spec.resources.iter().flat_map(|resources| amounts(side(resources)));
@@ -50,8 +50,8 @@ pub fn without_overhead<'a>(spec: &'a PodSpec, side: Side, missing: &[(&'a str, 
     sum
 }
 
-/// Returns what the containers need at most at a time. Containers and sidecars run together. Each other init container
-/// runs alone with the sidecars that were started before it.
+/// Returns the peak total of the containers. Containers and sidecars run together, and each other init container runs
+/// only with the sidecars that started before it.
 pub(super) fn of_containers<'a>(spec: &'a PodSpec, side: Side, missing: &[(&'a str, Milli)]) -> Totals<'a> {
     let needs = |resources: &'a ResourceRequirements| {
         let own = side(resources);
@@ -119,7 +119,7 @@ mod tests {
             (&[1, 2], &[("first", 2)], &none, 3_000, 3_000),
             (&[1, 2], &[("first", 5)], &none, 5_000, 5_000),
             (&[1], &[("sidecar", 2)], &none, 3_000, 3_000),
-            // The order matters: only a sidecar that has been started runs beside an init container.
+            // Order matters: an init container runs only with the sidecars that precede it.
             (&[1], &[("sidecar", 2), ("first", 4)], &none, 6_000, 6_000),
             (&[1], &[("first", 4), ("sidecar", 2)], &none, 4_000, 4_000),
             (&[1], &[("sidecar", 2), ("first", 1), ("sidecar", 3)], &none, 6_000, 6_000),

@@ -1,4 +1,4 @@
-//! The changes that a pod's spec may have.
+//! Validates updates of a pod's spec.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -8,7 +8,7 @@ use squall_proto::core::v1::{Affinity, Container, NodeAffinity, NodeSelectorTerm
 use super::annotations::{APP_ARMOR, MIRROR};
 use crate::field::{Errors, Path};
 
-/// Validates a change of a pod. Its new spec was found valid.
+/// Validates a pod update. The new spec has already been validated on its own.
 pub fn validate_update(new: &Pod, old: &Pod, errors: &mut Errors) {
     validate_annotations(
         &new.metadata.annotations,
@@ -70,7 +70,8 @@ fn validate_annotations(
     }
 }
 
-/// A deadline may be set, and come earlier. Reports whether the others are worth a look (Kubernetes' order).
+/// Validates that `activeDeadlineSeconds` is only set or lowered. Returns whether validation should continue, as in
+/// Kubernetes.
 fn validate_deadline(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) -> bool {
     match (new.active_deadline_seconds, old.active_deadline_seconds) {
         (Some(now), Some(before)) if now > before => {
@@ -85,7 +86,7 @@ fn validate_deadline(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Err
     }
 }
 
-/// Tolerations may be added, and be for another time.
+/// Validates that existing tolerations change only in their `tolerationSeconds`. New tolerations may be added.
 fn validate_tolerations(new: &[Toleration], old: &[Toleration], path: &Path, errors: &mut Errors) {
     let timeless = |toleration: &Toleration| {
         (toleration.key.clone(), toleration.operator.clone(), toleration.value.clone(), toleration.effect.clone())
@@ -96,7 +97,7 @@ fn validate_tolerations(new: &[Toleration], old: &[Toleration], path: &Path, err
     }
 }
 
-/// Gates may be opened.
+/// Validates that scheduling gates are only removed.
 fn validate_gates(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) {
     let known: HashSet<&String> = old.scheduling_gates.iter().map(|gate| &gate.name).collect();
     for (index, gate) in new.scheduling_gates.iter().enumerate().filter(|(_, gate)| !known.contains(&gate.name)) {
@@ -105,14 +106,14 @@ fn validate_gates(new: &PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors
     }
 }
 
-/// Takes back what everybody may change.
+/// Resets the mutable fields to their old values, so that the remaining fields can be compared.
 fn take_back(rest: &mut PodSpec, old: &PodSpec) {
     rest.active_deadline_seconds = old.active_deadline_seconds;
     rest.tolerations.clone_from(&old.tolerations);
     rest.scheduling_gates.clone_from(&old.scheduling_gates);
     take_images_back(&mut rest.containers, &old.containers);
     take_images_back(&mut rest.init_containers, &old.init_containers);
-    // Kubernetes: one below 0, which no pod has any more, may become 1.
+    // Kubernetes allows a legacy negative grace period to become 1.
     let was_below = old.termination_grace_period_seconds.is_some_and(|seconds| seconds < 0);
     if was_below && rest.termination_grace_period_seconds == Some(1) {
         rest.termination_grace_period_seconds = old.termination_grace_period_seconds;
@@ -125,7 +126,7 @@ fn take_images_back(containers: &mut [Container], old: &[Container]) {
     }
 }
 
-/// A pod that waits at a gate may be steered to fewer nodes.
+/// Validates the node selection of a pod with scheduling gates, which may only be narrowed.
 fn validate_gated(rest: &mut PodSpec, old: &PodSpec, path: &Path, errors: &mut Errors) {
     if old.node_selector.iter().any(|(key, value)| rest.node_selector.get(key) != Some(value)) {
         let detail = "only additions to spec.nodeSelector are allowed (no mutations or deletions)";
@@ -175,7 +176,8 @@ mod tests {
 
     use super::*;
 
-    /// Other answers are in `tests/validation/pods.yaml`. Kubernetes adds to this one what has changed.
+    /// Other cases are in `tests/validation/pods.yaml`. This case is separate because Kubernetes appends a diff to the
+    /// message.
     #[test]
     fn most_of_a_pod_stays_as_it_was_created() {
         let pod = |spec: &Value| serde_json::from_value::<Pod>(json!({"spec": spec})).unwrap();

@@ -1,4 +1,4 @@
-//! The operating system of a pod, and the options of Windows.
+//! Validates the operating system of a pod and its Windows options.
 
 use serde::Serialize;
 use squall_proto::core::v1::{PodSecurityContext, PodSpec, SecurityContext, WindowsSecurityContextOptions};
@@ -104,7 +104,8 @@ fn is_dns(domain: &str) -> bool {
     })
 }
 
-/// If one container is a process of its node, all are, in its network.
+/// Validates that if one container is a host process container, all containers are, and that the pod uses the host
+/// network.
 pub(super) fn validate_host_process(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     let of_pod = spec.security_context.as_ref().and_then(|c| c.windows_options.as_ref()?.host_process);
     let (mut count, mut on_host) = (0_usize, 0_usize);

@@ -29,7 +29,7 @@ pub(super) fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path:
     }
 }
 
-/// Whether an annotation asks for the profile that the whole pod has.
+/// Returns whether an AppArmor annotation specifies the same profile as the pod's security context.
 fn is_of_pod(annotation: &str, spec: &PodSpec) -> bool {
     let profile = spec.security_context.as_ref().and_then(|context| context.app_armor_profile.as_ref());
     let asked = match annotation {
@@ -52,7 +52,7 @@ fn warn_of_fractions(container: &Container, path: &Path, warnings: &mut Warnings
     }
 }
 
-/// Warns about variables that are set again without their earlier value.
+/// Warns about a variable that is redefined without referring to its earlier value.
 fn warn_of_variables(variables: &[EnvVar], path: &Path, warnings: &mut Warnings) {
     let mut seen = HashSet::new();
     for (index, variable) in variables.iter().enumerate() {

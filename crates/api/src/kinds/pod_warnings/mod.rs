@@ -1,4 +1,5 @@
-//! Warnings about pods and templates that are valid, but hardly as they were meant (Kubernetes: `pkg/api/pod/warnings.go`).
+//! Warnings for pods and templates that are valid but probably not what the user intended (Kubernetes:
+//! `pkg/api/pod/warnings.go`).
 
 mod containers;
 mod ports;
@@ -17,7 +18,7 @@ use crate::names;
 use crate::quantity;
 use crate::warnings::Warnings;
 
-/// Annotations that have no function any more, and the reasons.
+/// The annotations that no longer have any effect, each with its warning.
 const WITHOUT_FUNCTION: [(&str, &str); 3] = [
     (
         "scheduler.alpha.kubernetes.io/critical-pod",
@@ -26,7 +27,7 @@ const WITHOUT_FUNCTION: [(&str, &str); 3] = [
     ("security.alpha.kubernetes.io/sysctls", "non-functional in v1.11+; use the \"sysctls\" field instead"),
     ("security.alpha.kubernetes.io/unsafe-sysctls", "non-functional in v1.11+; use the \"sysctls\" field instead"),
 ];
-/// The resources of which there are no fractions.
+/// The resources that are measured in whole bytes.
 const WHOLE: [&str; 2] = ["memory", "ephemeral-storage"];
 
 /// Warns about a pod, or about the template at a path.
@@ -61,7 +62,7 @@ pub fn warn(annotations: &BTreeMap<String, String>, spec: &PodSpec, path: &Path,
     }
 }
 
-/// Warns about a new workload, whose name becomes part of its pods', or about one whose specification changes.
+/// Adds warnings for a workload: about its name on create, and about its template when its spec changes.
 pub fn warn_of_workload(
     new: &ObjectMeta,
     template: Option<&PodTemplateSpec>,
@@ -77,7 +78,7 @@ pub fn warn_of_workload(
     }
 }
 
-/// Warns about a name that is no label of DNS.
+/// Warns about a name that is not a DNS label.
 pub fn warn_of_name(name: &str, place: &str, warnings: &mut Warnings) {
     let problems = names::dns1123_label(name);
     if !problems.is_empty() {

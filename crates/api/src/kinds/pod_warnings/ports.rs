@@ -8,7 +8,8 @@ use crate::field::Path;
 use crate::kinds::pod_spec::containers_of;
 use crate::warnings::Warnings;
 
-/// How many other declarations of a port are compared with one: a pod with thousands of the same port costs no more.
+/// The maximum number of earlier declarations that a port is compared with, which bounds the cost of thousands of
+/// duplicates.
 const COMPARED: usize = 64;
 
 pub(super) fn warn(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
@@ -46,7 +47,7 @@ pub(super) fn warn(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     }
 }
 
-/// How two declarations of the same port get in each other's way.
+/// Classifies the conflict between two declarations of the same port.
 fn clash(port: &ContainerPort, other: &ContainerPort) -> Option<&'static str> {
     let is_same_port = port.host_port == other.host_port;
     if is_same_port && port.host_ip == other.host_ip {
@@ -60,7 +61,7 @@ fn clash(port: &ContainerPort, other: &ContainerPort) -> Option<&'static str> {
     }
 }
 
-/// Kubernetes: a port as Go prints it.
+/// Formats a port as Go prints it.
 fn as_go(port: &ContainerPort) -> String {
     let ContainerPort { name, host_port, container_port, protocol, host_ip } = port;
     format!("{{Name:{name} HostPort:{host_port} ContainerPort:{container_port} Protocol:{protocol} HostIP:{host_ip}}}")

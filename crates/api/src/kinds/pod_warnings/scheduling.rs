@@ -1,4 +1,4 @@
-//! Warnings about the choice of a node: labels of the past, and selectors that match nothing.
+//! Scheduling warnings: deprecated node labels, and selectors that match nothing.
 
 use squall_proto::core::v1::{NodeSelectorTerm, PodAffinityTerm, PodSpec, WeightedPodAffinityTerm};
 
@@ -6,7 +6,7 @@ use crate::field::Path;
 use crate::names;
 use crate::warnings::Warnings;
 
-/// Labels of nodes that are deprecated, and the reasons.
+/// The deprecated node labels, each with its warning.
 const DEPRECATED: [(&str, &str); 8] = [
     ("beta.kubernetes.io/arch", "deprecated since v1.14; use \"kubernetes.io/arch\" instead"),
     ("beta.kubernetes.io/os", "deprecated since v1.14; use \"kubernetes.io/os\" instead"),
@@ -26,7 +26,7 @@ fn deprecation(label: &str) -> Option<&'static str> {
     DEPRECATED.iter().find(|(name, _)| *name == label).map(|(_, reason)| *reason)
 }
 
-/// Warns about selectors of nodes, and about spreads.
+/// Warns about node selectors, node affinity and topology spread constraints.
 pub(super) fn warn_of_nodes(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     for label in spec.node_selector.keys() {
         if let Some(reason) = deprecation(label) {
@@ -70,7 +70,7 @@ fn warn_of_term(term: &NodeSelectorTerm, with_values: bool, path: &Path, warning
     }
 }
 
-/// Warns about affinities to pods.
+/// Warns about pod affinity and anti-affinity.
 pub(super) fn warn_of_pods(spec: &PodSpec, path: &Path, warnings: &mut Warnings) {
     let Some(affinity) = &spec.affinity else { return };
     let path = path.child("affinity");

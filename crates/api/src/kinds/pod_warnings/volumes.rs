@@ -1,4 +1,4 @@
-//! Warnings about volumes: sources of the past, and files at the same path.
+//! Volume warnings: deprecated sources and overlapping file paths.
 
 use std::fmt;
 
@@ -8,7 +8,7 @@ use super::warn_of_fraction;
 use crate::field::Path;
 use crate::warnings::Warnings;
 
-/// How many earlier paths are compared with each: a volume with thousands of files costs no more.
+/// The maximum number of earlier paths that a path is compared with, which bounds the cost of thousands of files.
 const COMPARED: usize = 256;
 
 pub(super) fn warn(volumes: &[Volume], path: &Path, warnings: &mut Warnings) {
@@ -27,7 +27,7 @@ pub(super) fn warn(volumes: &[Volume], path: &Path, warnings: &mut Warnings) {
     volumes.iter().for_each(|volume| warn_of_overlaps(volume, warnings));
 }
 
-/// The sources that are deprecated or gone, in Kubernetes' order.
+/// Returns the deprecated or removed sources that a volume uses, in Kubernetes' order.
 fn deprecations(source: &VolumeSource) -> impl Iterator<Item = (&'static str, &'static str)> {
     let all = [
         (
@@ -47,7 +47,7 @@ fn deprecations(source: &VolumeSource) -> impl Iterator<Item = (&'static str, &'
     all.into_iter().filter(|(is_there, ..)| *is_there).map(|(_, name, reason)| (name, reason))
 }
 
-/// A file of a volume, and where it is from.
+/// A file in a volume, and its source.
 #[derive(Clone, PartialEq, Eq)]
 struct File<'a> {
     path: &'a str,
@@ -124,7 +124,7 @@ fn of_projection(source: &VolumeProjection) -> Vec<File<'_>> {
     files.map(|(path, source)| File { path, source: source.to_owned() }).collect()
 }
 
-/// Returns each pair of files of which one is, or is in, the other.
+/// Returns each pair of files whose paths are equal or nested.
 fn overlaps(files: &[File<'_>]) -> Vec<String> {
     let mut found = Vec::new();
     let mut earlier: Vec<File<'_>> = Vec::new();

@@ -1,4 +1,4 @@
-//! Workloads that other controllers run.
+//! Validates StatefulSets, DaemonSets, ControllerRevisions and PodTemplates.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ use crate::names;
 
 const ROLLING_UPDATE: &str = "RollingUpdate";
 const ON_DELETE: &str = "OnDelete";
-/// The fields of a StatefulSet that can be changed.
+/// The mutable fields of a StatefulSet's spec.
 const CHANGEABLE: [&str; 7] = [
     "replicas",
     "template",
@@ -112,7 +112,8 @@ fn required_selector(place: &Place<'_>, empty: &str, errors: &mut Errors) {
     }
 }
 
-/// The pods of a StatefulSet have their names and the volumes of their claims from it.
+/// Validates the pod template of a StatefulSet, taking into account that the controller sets the pods' hostname,
+/// subdomain and claim volumes.
 fn stateful_template(spec: &Place<'_>, errors: &mut Errors) {
     let place = spec.child("template");
     let Some(mut template) = place.typed::<PodTemplateSpec>() else { return };
@@ -134,7 +135,7 @@ fn stateful_template(spec: &Place<'_>, errors: &mut Errors) {
     pod.volumes.splice(0..0, volumes.collect::<Vec<Volume>>());
     let selector = Selector::from_label_selector(spec.child("selector").typed::<LabelSelector>().as_ref());
     let is_selected = selector.is_none_or(|selector| selector.matches(&template.metadata.labels));
-    // Kubernetes: no selector selects nothing.
+    // As in Kubernetes, a missing selector selects nothing.
     matching_template(&template, spec.child("selector").is_set() && is_selected, &place.path, errors);
     pod_spec::validate_template_spec(&template, &place.path, errors);
     long_running(&template, "StatefulSet", &place.path, errors);
@@ -148,7 +149,7 @@ fn matching_template(template: &PodTemplateSpec, is_selected: bool, path: &Path,
     }
 }
 
-/// Validates the template of a workload whose pods never end.
+/// Validates the template of a workload whose pods run indefinitely.
 fn long_running(template: &PodTemplateSpec, workload: &str, path: &Path, errors: &mut Errors) {
     let path = path.child("spec");
     errors.one_of(&path.child("restartPolicy"), &template.spec.restart_policy, &["Always"]);
@@ -167,7 +168,7 @@ pub(super) fn daemon_set(new: &KeptObject, old: Option<&KeptObject>, errors: &mu
     selector(&selector_place, errors);
     let template_place = spec.child("template");
     let template: PodTemplateSpec = template_place.typed().unwrap_or_default();
-    // Kubernetes: no selector selects nothing.
+    // As in Kubernetes, a missing selector selects nothing.
     let chosen = selector_place.typed::<LabelSelector>();
     let chosen = Selector::from_label_selector(chosen.as_ref());
     let is_selected = chosen.as_ref().is_some_and(|chosen| chosen.matches(&template.metadata.labels));

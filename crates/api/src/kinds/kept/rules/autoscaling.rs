@@ -1,4 +1,4 @@
-//! Horizontal autoscalers.
+//! Validates HorizontalPodAutoscalers.
 
 use squall_proto::resource::Quantity;
 
@@ -9,7 +9,7 @@ use crate::field::Errors;
 use crate::kinds::pod_spec::container_name;
 use crate::{names, quantity};
 
-/// The fields with a source of a metric, in Kubernetes' order, each with its type.
+/// The metric source fields in Kubernetes' order, each with its type.
 const SOURCES: [(&str, &str); 5] = [
     ("object", "Object"),
     ("external", "External"),
@@ -39,7 +39,7 @@ pub(super) fn autoscaler(new: &KeptObject, old: Option<&KeptObject>, errors: &mu
     reference(&target, errors);
     let has_group = |version: Place<'_>| version.text().contains('/');
     let version = target.child("apiVersion");
-    // Kubernetes: an old object may go without.
+    // As in Kubernetes, an object that already lacked the API group is exempt.
     let is_free = old.is_some_and(|old| !has_group(old.place("spec").child("scaleTargetRef").child("apiVersion")));
     if !is_free && !has_group(version.clone()) {
         errors.invalid(&version.path, &version.text(), "apiVersion must specify API group");

@@ -1,4 +1,4 @@
-//! Requests for certificates.
+//! Validates CertificateSigningRequests.
 
 use std::collections::BTreeSet;
 
@@ -36,13 +36,13 @@ const USAGES: [&str; 23] = [
     "signing",
     "timestamping",
 ];
-/// The longest part of a signer's name, in bytes.
+/// The maximum length of each part of a signer name, in bytes.
 const LONGEST: usize = 253;
 const LEGACY: &str = "kubernetes.io/legacy-unknown";
 
 pub(super) fn request(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Errors) {
     if old.is_some() {
-        // A request stays as it is.
+        // The spec cannot change in an update.
         return;
     }
     let spec = new.place("spec");

@@ -8,10 +8,10 @@ use crate::field::{Errors, Path};
 use crate::labels;
 use crate::names::{self, Rule};
 
-/// The longest prefix of a path with a domain.
+/// The maximum length of a manager name, in bytes.
 const MAX_PATH: usize = 63;
 
-/// Reports a value that is missing or empty. Returns whether there is one.
+/// Reports a value that is missing or empty. Returns whether the value is present.
 pub fn required(place: &Place<'_>, detail: &str, errors: &mut Errors) -> bool {
     let is_missing = match place.value {
         Value::Null => true,
@@ -26,28 +26,28 @@ pub fn required(place: &Place<'_>, detail: &str, errors: &mut Errors) -> bool {
     !is_missing
 }
 
-/// Reports a name that is missing or against the rule.
+/// Reports a name that is missing or violates `rule`.
 pub fn required_name(place: &Place<'_>, rule: Rule, errors: &mut Errors) {
     if required(place, "", errors) {
         errors.named(&place.path, place.text(), rule);
     }
 }
 
-/// Reports a name against the rule; it may be missing.
+/// Reports an optional name that violates `rule`.
 pub fn name(place: &Place<'_>, rule: Rule, errors: &mut Errors) {
     if !place.text().is_empty() {
         errors.named(&place.path, place.text(), rule);
     }
 }
 
-/// Reports a text that is none of these; it may be missing.
+/// Reports an optional string that is not in `allowed`.
 pub fn one_of(place: &Place<'_>, allowed: &[&str], errors: &mut Errors) {
     if place.is_set() {
         errors.one_of(&place.path, place.text(), allowed);
     }
 }
 
-/// Reports a text that is missing or none of these.
+/// Reports a string that is missing or not in `allowed`.
 pub fn required_one_of(place: &Place<'_>, allowed: &[&str], errors: &mut Errors) {
     errors.required_one_of(&place.path, place.text(), allowed);
 }
@@ -74,7 +74,7 @@ pub fn selector(place: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Reports a text that is longer than this.
+/// Reports a length that exceeds `max`.
 pub fn at_most(path: &Path, length: usize, most: usize, errors: &mut Errors) {
     if length > most {
         errors.too_long(path, &format!("may not be more than {most} bytes"));
@@ -99,7 +99,7 @@ pub fn domain_path(place: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates the name of the controller that manages an object, which is a path with a domain.
+/// Validates the name of the controller that manages an object, which is a domain-prefixed path.
 pub fn manager(place: &Place<'_>, errors: &mut Errors) {
     if place.is_set() {
         domain_path(place, errors);

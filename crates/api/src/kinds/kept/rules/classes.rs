@@ -1,4 +1,4 @@
-//! Classes of pods: their priorities and their runtimes.
+//! Validates PriorityClasses and RuntimeClasses.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use crate::kinds::pod_spec::{validate_overhead, validate_tolerations};
 use crate::{labels, names};
 
 const SYSTEM: &str = "system-";
-/// The priorities that only the system's own pods have.
+/// The priority classes reserved for system pods.
 const SYSTEM_PRIORITIES: [(&str, i64); 2] =
     [("system-node-critical", 2_000_001_000), ("system-cluster-critical", 2_000_000_000)];
 const HIGHEST: i64 = 1_000_000_000;

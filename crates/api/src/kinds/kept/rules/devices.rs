@@ -1,4 +1,5 @@
-//! Devices: their classes, the claims on them, and the slices that list them.
+//! Validates the dynamic resource allocation kinds: DeviceClass, ResourceClaim, ResourceClaimTemplate and
+//! ResourceSlice.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ use crate::names;
 
 const MOST: usize = 32;
 const MOST_ALTERNATIVES: usize = 8;
-/// The longest value of an attribute, in bytes.
+/// The maximum length of an attribute value, in bytes.
 const MOST_ATTRIBUTE: usize = 64;
 const MOST_DEVICES: usize = 128;
 const MOST_DEVICES_WITH_MORE: usize = 64;
@@ -63,7 +64,7 @@ fn selectors(list: &Place<'_>, errors: &mut Errors) {
     });
 }
 
-/// Says what is wrong with an expression that chooses devices.
+/// Returns the error in a device selector expression, if there is one.
 fn problem(text: &str) -> Option<String> {
     match Program::compile(text, vec![Variable::any("device"), Variable::bindings()]) {
         Err(problem) => Some(format!("compilation failed: {problem}")),
@@ -104,7 +105,7 @@ pub(super) fn claim_template(new: &KeptObject, old: Option<&KeptObject>, errors:
     devices(&spec.child("spec").child("devices"), errors);
 }
 
-/// The names of the requests of a claim, each with those of its alternatives.
+/// The names of a claim's requests, each with the names of its subrequests.
 type Requests<'a> = BTreeMap<&'a str, BTreeSet<&'a str>>;
 
 fn devices(devices: &Place<'_>, errors: &mut Errors) {
@@ -240,7 +241,7 @@ pub(super) fn slice(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Err
     unique(&counters, errors);
 }
 
-/// An attribute has one value, of one type.
+/// Validates that an attribute has exactly one value.
 fn attribute(attribute: &Place<'_>, errors: &mut Errors) {
     for value in ["string", "version"].map(|name| attribute.child(name)) {
         if value.text().len() > MOST_ATTRIBUTE {
@@ -266,7 +267,7 @@ fn pool(pool: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// A slice says in one of four ways which nodes have its devices.
+/// Validates that a slice selects its nodes in exactly one of four ways.
 fn nodes(spec: &Place<'_>, errors: &mut Errors) {
     const ONE: &str = "exactly one of `nodeName`, `nodeSelector`, `allNodes`, `perDeviceNodeSelection` is required";
     let mut given = Vec::new();

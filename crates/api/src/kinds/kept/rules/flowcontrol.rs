@@ -1,4 +1,4 @@
-//! Priority and fairness between clients.
+//! Validates the API Priority and Fairness kinds: FlowSchema and PriorityLevelConfiguration.
 
 use super::super::object::KeptObject;
 use super::super::place::Place;
@@ -10,7 +10,7 @@ const VERBS: [&str; 9] = ["create", "delete", "deletecollection", "get", "list",
 const EXEMPT: &str = "exempt";
 const LOWEST_PRECEDENCE: i64 = 10_000;
 const MOST_QUEUES: i64 = 10_000_000;
-/// How many bits of a hash choose the queues of a client.
+/// The number of hash bits available for shuffle sharding.
 const HASH_BITS: u32 = 60;
 
 pub(super) fn schema(new: &KeptObject, _: Option<&KeptObject>, errors: &mut Errors) {
@@ -30,7 +30,7 @@ pub(super) fn schema(new: &KeptObject, _: Option<&KeptObject>, errors: &mut Erro
     let method = spec.child("distinguisherMethod");
     let by = method.child("type");
     if method.is_set() && !["ByNamespace", "ByUser"].contains(&by.text()) {
-        // Kubernetes shows its own form of the whole.
+        // Kubernetes prints the whole internal struct.
         let value = serde_json::json!({"Type": by.text()}).to_string();
         errors.not_supported_text(&by.path, value, &["ByNamespace", "ByUser"]);
     }
@@ -79,7 +79,7 @@ fn subject(subject: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates a list that has either `*` or other values. Returns whether it has others.
+/// Validates a list that contains either `*` or specific values. Returns whether it contains specific values.
 fn values(list: &Place<'_>, missing: &str, others: &str, errors: &mut Errors) -> bool {
     let has_all = list.items().any(|value| value.text() == "*");
     if required(list, missing, errors) && has_all && list.len() > 1 {
@@ -233,9 +233,9 @@ fn queues(queuing: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Kubernetes: the bits that it takes to deal a hand of queues from all of them.
+/// Returns the hash bits that shuffle sharding needs to deal a hand of queues from a deck, as in Kubernetes.
 fn entropy(deck: i64, hand: i64) -> u32 {
-    // Beyond this, no hand has few enough.
+    // A larger hand always exceeds the limit.
     let cards = (0..hand.min(64)).map(|dealt| deck.saturating_sub(dealt).max(1));
     #[expect(clippy::cast_precision_loss, reason = "at most ten million")]
     let bits: f64 = cards.map(|cards| (cards as f64).log2()).sum();

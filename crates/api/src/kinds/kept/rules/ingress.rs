@@ -1,4 +1,4 @@
-//! Ingresses and their classes.
+//! Validates Ingresses and IngressClasses.
 
 use std::net::IpAddr;
 

@@ -1,4 +1,4 @@
-//! When a job has failed, when it has succeeded, and when its pods are replaced.
+//! Validates the pod failure, success and pod replacement policies of a Job.
 
 use std::collections::BTreeSet;
 
@@ -18,7 +18,7 @@ const MOST_PATTERNS: usize = 20;
 const MOST_CODES: usize = 255;
 const LONGEST_INDEXES: usize = 64 * 1024;
 
-/// Validates the policies of a job's specification.
+/// Validates the policies in a Job's spec.
 pub(super) fn validate(spec: &Place<'_>, errors: &mut Errors) {
     let failure = spec.child("podFailurePolicy");
     if failure.is_set() {

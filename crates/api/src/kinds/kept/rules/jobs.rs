@@ -1,4 +1,4 @@
-//! Jobs, and the CronJobs that make them.
+//! Validates Jobs and CronJobs.
 
 use serde_json::Value;
 use squall_proto::core::v1::PodTemplateSpec;
@@ -15,11 +15,12 @@ use crate::names;
 use crate::schedule::Schedule;
 use jiff::tz::TimeZoneDatabase;
 
-/// From this number of completions on, a limit for each index makes the status of a job too large.
+/// Above this number of completions, a per-index backoff limit could make the Job's status too large, so stricter
+/// limits apply.
 const MANY_COMPLETIONS: i64 = 100_000;
 const MOST_PARALLEL: i64 = 100_000;
 const MOST_PARALLEL_OF_MANY: i64 = 10_000;
-/// The label whose name begins with a domain, of each pair that a job's pods have.
+/// The domain-prefixed form of the Job UID label.
 const UID_LABEL: &str = "batch.kubernetes.io/controller-uid";
 
 pub(super) fn job(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Errors) {
@@ -46,7 +47,7 @@ pub(super) fn is_indexed(spec: &Place<'_>) -> bool {
     spec.child("completionMode").text() == "Indexed"
 }
 
-/// The labels and the selector of a job's pods must be those that the server gave it.
+/// Validates that a Job's pod labels and selector are the values that the server generated.
 fn generated_selector(job: &KeptObject, spec: &Place<'_>, errors: &mut Errors) {
     if spec.child("manualSelector").is_true() || !spec.child("selector").is_set() {
         return;
@@ -86,7 +87,7 @@ fn own_selector(spec: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates what a job and the template of one have in common.
+/// Validates a Job spec, either in a Job or in a CronJob's template.
 fn job_spec(spec: &Place<'_>, errors: &mut Errors) {
     let counts = [
         "parallelism",
@@ -176,7 +177,7 @@ fn changed_job(new: &Place<'_>, job: &KeptObject, errors: &mut Errors) {
     }
 }
 
-/// Whether no pod of the job runs: it has not begun, or all its pods were told to end when it was suspended.
+/// Returns whether the Job has no running pods: it has not started, or it is suspended with no active pods.
 fn is_idle(job: &KeptObject) -> bool {
     let holds = |condition: &Value| condition["type"] == "Suspended" && condition["status"] == "True";
     let conditions = job.at("status.conditions").and_then(Value::as_array);
@@ -185,7 +186,8 @@ fn is_idle(job: &KeptObject) -> bool {
     job.at("status.startTime").is_none() || (has_stopped && active == 0)
 }
 
-/// Kubernetes: the place of a job's pods, their labels and their resources can be changed while the job is suspended.
+/// Returns whether a template change is allowed. As in Kubernetes, a suspended Job can change its pods' scheduling
+/// constraints, metadata and resources.
 fn can_change(new: &Place<'_>, old: &Place<'_>) -> bool {
     let is_suspended = old.child("suspend").is_true();
     let fixed = |spec: &Place<'_>| {
@@ -244,7 +246,7 @@ pub(super) fn cron_job(new: &KeptObject, old: Option<&KeptObject>, errors: &mut 
     }
 }
 
-/// Checks a time zone against those that are built in, so that every member decides alike.
+/// Validates a time zone against the bundled database, so that all apiservers agree.
 fn time_zone(zone: &Place<'_>, errors: &mut Errors) {
     let name = zone.text();
     if !zone.is_set() {

@@ -1,4 +1,4 @@
-//! Limits for the pods, the containers and the claims of a namespace.
+//! Validates LimitRanges.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -81,7 +81,7 @@ fn milli(amount: &Quantity) -> Milli {
     quantity::parse(amount).unwrap_or_default()
 }
 
-/// An amount, after its name in a message.
+/// A quantity and its name in error messages.
 type Named<'a> = (&'a str, Option<&'a Quantity>);
 
 fn compare(item: &Place<'_>, resource: &str, limits: &Limits<'_>, errors: &mut Errors) {

@@ -1,4 +1,5 @@
-//! The rules of kept kinds, with Kubernetes' messages, by API group. Kubernetes: `pkg/apis/*/validation`.
+//! Validation of schema-defined kinds, by API group and with Kubernetes' messages (Kubernetes:
+//! `pkg/apis/*/validation`).
 
 mod apps;
 mod autoscaling;
@@ -21,17 +22,17 @@ mod webhooks;
 use super::object::KeptObject;
 use crate::field::{Errors, Path};
 
-/// Validates an object that is new, or that replaces the old one.
+/// Validates an object on create, or on update if there is an old object.
 type Rule = fn(&KeptObject, Option<&KeptObject>, &mut Errors);
 
-/// Reports an object that could not be stored: one with a value of another type than its field. Nothing makes one.
+/// Reports an object that cannot be encoded because a value has the wrong type. This should never happen.
 fn storable(object: &KeptObject, errors: &mut Errors) {
     if let Err(problem) = object.check_form() {
         errors.internal(&Path::new("spec"), &problem);
     }
 }
 
-/// Validates an object that is new, or that replaces the old one.
+/// Validates an object on create, or on update if `old` is set.
 pub fn validate(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Errors) {
     storable(new, errors);
     if let Some(rule) = rule_of(new.kind().name()) {
@@ -39,7 +40,7 @@ pub fn validate(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Errors)
     }
 }
 
-/// Validates a status that replaces another one: every number in it is a count.
+/// Validates a status update. Every top-level number in a status is a count and must not be negative.
 pub fn validate_status(new: &KeptObject, errors: &mut Errors) {
     storable(new, errors);
     for (name, value) in new.place("status").entries() {

@@ -1,4 +1,4 @@
-//! Network policies, ranges of addresses and single addresses.
+//! Validates NetworkPolicies, ServiceCIDRs and IPAddresses.
 
 use squall_proto::intstr::IntOrString;
 
@@ -38,7 +38,7 @@ fn policy_port(port: &Place<'_>, errors: &mut Errors) {
             errors.in_range(&first.path, number.into(), 1..=65_535);
             if last.is_set() {
                 if last.number() < number.into() {
-                    // Kubernetes shows the first port.
+                    // Kubernetes reports the value of `port` here.
                     errors.invalid(&last.path, &number, "must be greater than or equal to `port`");
                 }
                 errors.in_range(&last.path, last.number(), 1..=65_535);
@@ -105,7 +105,7 @@ fn service_ranges(ranges: &Place<'_>, errors: &mut Errors) {
         return;
     }
     if ranges.len() > 2 {
-        // Kubernetes shows its own form of the whole.
+        // Kubernetes prints the whole internal struct.
         let value = serde_json::json!({"CIDRs": ranges.value}).to_string();
         return errors.invalid_text(&ranges.path, value, "may only hold up to 2 values");
     }

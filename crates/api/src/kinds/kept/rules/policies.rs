@@ -1,4 +1,4 @@
-//! Admission policies and their bindings.
+//! Validates admission policies and their bindings.
 
 use std::collections::BTreeSet;
 
@@ -14,7 +14,7 @@ const MUTATING_OPERATIONS: [&str; 4] = ["*", "CONNECT", "CREATE", "UPDATE"];
 const MOST_ANNOTATIONS: usize = 20;
 const LONGEST_VALUE: usize = 5 * 1024;
 
-/// Validates what both kinds of policies have.
+/// Validates the fields that validating and mutating policies share.
 fn policy(spec: &Place<'_>, errors: &mut Errors) {
     required_one_of(&spec.child("failurePolicy"), &FAILURE_POLICIES, errors);
     let parameters = spec.child("paramKind");
@@ -46,7 +46,7 @@ fn variables(spec: &Place<'_>, scope: Scope, errors: &mut Errors) {
     }
 }
 
-/// Returns what the expressions of a policy may use.
+/// Returns the CEL environment of a policy's expressions.
 fn scope_of(spec: &Place<'_>) -> Scope {
     Scope::Policy { has_params: spec.child("paramKind").is_set() }
 }
@@ -188,7 +188,7 @@ fn mutation(place: &Place<'_>, scope: Scope, errors: &mut Errors) {
     }
 }
 
-/// Validates what the bindings of both kinds of policies have.
+/// Validates the fields that validating and mutating policy bindings share.
 fn binding(spec: &Place<'_>, errors: &mut Errors) {
     required_name(&spec.child("policyName"), names::dns1123_subdomain, errors);
     let parameters = spec.child("paramRef");

@@ -1,4 +1,4 @@
-//! Classes of storage, and the drivers that provide it.
+//! Validates the `storage.k8s.io` kinds: storage classes, CSI drivers and volume attachments.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -135,7 +135,7 @@ pub(super) fn node(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Erro
         }
     }
     let Some(old) = old else { return };
-    // The number of volumes that fit on the node may change.
+    // The node's allocatable volume count may change.
     let fixed = |driver: &Place<'_>| {
         let mut fields = driver.value.clone();
         if let Value::Object(fields) = &mut fields {
@@ -182,7 +182,7 @@ pub(super) fn driver(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Er
         errors.invalid(&in_secrets.path, in_secrets.value, detail);
     }
     if let Some(old) = old.map(|old| old.place("spec")) {
-        // Kubernetes names the field like this.
+        // Kubernetes misspells the field name in this error.
         let attach = spec.child("attachRequired").shown_at(spec.path.child("attachedRequired"));
         immutable(&attach, &old.child("attachRequired"), errors);
         immutable(&modes, &old.child("volumeLifecycleModes"), errors);

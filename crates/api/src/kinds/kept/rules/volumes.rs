@@ -1,4 +1,4 @@
-//! Volumes and claims of them.
+//! Validates PersistentVolumes and PersistentVolumeClaims.
 
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -16,7 +16,7 @@ use crate::kinds::pod_spec::validate_node_selector;
 use crate::kinds::pod_spec::volumes::{claim, disks, files, paths, shares};
 use crate::{names, quantity};
 
-/// The sources that a volume can have, of which it has one. Kubernetes checks them in this order.
+/// The possible sources of a volume, in the order that Kubernetes checks them. A volume has exactly one.
 const SOURCES: [(&str, Source); 22] = [
     ("hostPath", |place, errors| typed::<HostPathVolumeSource>(place, files::host_path, errors)),
     ("gcePersistentDisk", |place, errors| typed::<GcePersistentDiskVolumeSource>(place, disks::gce, errors)),
@@ -85,7 +85,7 @@ pub(super) fn volume(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Er
         let detail = "spec.persistentvolumesource is immutable after creation";
         errors.forbidden(&spec.path.child("persistentvolumesource"), detail);
     }
-    // Kubernetes leaves out `spec`.
+    // Kubernetes omits `spec` from this path.
     let [mode, before] = [&spec, &old].map(|spec| spec.child("volumeMode").shown_at(Path::new("volumeMode")));
     immutable(&mode, &before, errors);
     let class = spec.child("volumeAttributesClassName");
@@ -94,7 +94,7 @@ pub(super) fn volume(new: &KeptObject, old: Option<&KeptObject>, errors: &mut Er
     }
 }
 
-/// Returns the source of a volume. The secret with which it grows can be added later.
+/// Returns the immutable part of a volume's source. The secret for volume expansion can be added later.
 fn source(spec: &Place<'_>) -> Vec<Value> {
     let sources = SOURCES.iter().map(|(name, _)| spec.child(name).value.clone());
     let without_secret = |mut source: Value| {
@@ -106,7 +106,7 @@ fn source(spec: &Place<'_>) -> Vec<Value> {
     sources.map(without_secret).collect()
 }
 
-/// Validates a volume. One within an attachment has neither size nor claim.
+/// Validates a volume spec. An inline spec in a VolumeAttachment has no capacity or claim.
 pub(super) fn volume_spec(spec: &Place<'_>, is_inline: bool, errors: &mut Errors) {
     const INLINE: &str = "may not be specified in the context of inline volumes";
     if is_inline {

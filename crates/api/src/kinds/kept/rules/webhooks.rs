@@ -1,4 +1,4 @@
-//! Webhooks that admit requests, and the choice of requests that policies share with them.
+//! Validates admission webhooks, and the request matching rules that admission policies share with them.
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,7 @@ fn webhook(hook: &Place<'_>, errors: &mut Errors) {
     match_conditions(&hook.child("matchConditions"), Scope::Webhook, errors);
 }
 
-/// Validates a name of at least three parts: `hook.example.com`.
+/// Validates a name with at least three segments: `hook.example.com`.
 fn full_name(name: &Place<'_>, errors: &mut Errors) {
     if !required(name, "", errors) {
         return;
@@ -69,7 +69,7 @@ fn client(config: &Place<'_>, errors: &mut Errors) {
     match (url.is_set(), service.is_set()) {
         (true, false) => address(url.text(), &url.path, errors),
         (false, true) => {
-            // Kubernetes takes the one for the other.
+            // Kubernetes swaps these two field names in its errors.
             for (field, shown) in [("namespace", "name"), ("name", "namespace")] {
                 if service.child(field).text().is_empty() {
                     errors.required(&service.path.child(shown), "");
@@ -87,10 +87,11 @@ fn client(config: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// The longest path of a service, in bytes. Kubernetes has no limit, and names each bad step of the path.
+/// The maximum length of a service path, in bytes. Kubernetes has no limit, but reports every invalid segment of the
+/// path.
 const LONGEST_PATH: usize = 4_096;
 
-/// The steps of a path are names of DNS.
+/// Validates a service path, whose segments must be DNS names.
 fn service_path(path: &Place<'_>, errors: &mut Errors) {
     let text = path.text();
     let mut letters = text.chars();
@@ -104,7 +105,7 @@ fn service_path(path: &Place<'_>, errors: &mut Errors) {
     if first != Some('/') {
         errors.invalid(&path.path, &text, "must start with a '/'");
     }
-    // Kubernetes leaves out the first character, whichever it is.
+    // Kubernetes skips the first character, even if it is not a slash.
     let steps = letters.as_str();
     for (index, step) in steps.strip_suffix('/').unwrap_or(steps).split('/').enumerate() {
         if step.is_empty() {
@@ -153,7 +154,7 @@ fn review_versions(versions: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates operations on resources.
+/// Validates a rule that matches operations on resources.
 fn rule(rule: &Place<'_>, errors: &mut Errors) {
     let operations = rule.child("operations");
     required(&operations, "", errors);
@@ -171,7 +172,7 @@ fn rule(rule: &Place<'_>, errors: &mut Errors) {
     one_of(&rule.child("scope"), &["*", "Cluster", "Namespaced"], errors);
 }
 
-/// Reports other values beside `*`.
+/// Reports a list that contains other values together with `*`.
 fn alone(list: &Place<'_>, others: &str, errors: &mut Errors) {
     if list.len() > 1 && list.items().any(|value| value.text() == "*") {
         errors.invalid(&list.path, list.value, &format!("if '*' is present, must not specify other {others}"));
@@ -217,7 +218,7 @@ fn resources(list: &Place<'_>, errors: &mut Errors) {
     }
 }
 
-/// Validates the choice of requests for a policy.
+/// Validates the `MatchResources` of a policy or binding.
 pub(super) fn match_resources(place: &Place<'_>, errors: &mut Errors) {
     if !place.is_set() {
         return;
@@ -246,7 +247,7 @@ pub(super) fn compiled(expression: &Place<'_>, scope: Scope, wanted: Wanted, err
     }
 }
 
-/// Validates the conditions under which a request is looked at.
+/// Validates the CEL conditions that select requests.
 pub(super) fn match_conditions(list: &Place<'_>, scope: Scope, errors: &mut Errors) {
     if list.len() > MOST_CONDITIONS {
         errors.too_many(&list.path, list.len(), MOST_CONDITIONS);

@@ -1,4 +1,4 @@
-//! Volumes of drivers, and claims made for one pod.
+//! Validates CSI volumes, ephemeral volumes and claim specs.
 
 use squall_proto::core::v1::{
     CsiVolumeSource, EphemeralVolumeSource, PersistentVolumeClaimSpec, TypedLocalObjectReference,
@@ -41,7 +41,7 @@ pub(super) fn name(claim: &str, volume: &str, path: &Path, errors: &mut Errors) 
     }
 }
 
-/// Validates the metadata of a template for another object: labels and annotations, and nothing else.
+/// Validates the metadata of a template, which may have only labels and annotations.
 pub fn template_metadata(metadata: &ObjectMeta, path: &Path, errors: &mut Errors) {
     annotations::validate(&metadata.annotations, &path.child("annotations"), errors);
     crate::labels::validate(&metadata.labels, &path.child("labels"), errors);
@@ -57,7 +57,7 @@ pub fn template_metadata(metadata: &ObjectMeta, path: &Path, errors: &mut Errors
     }
 }
 
-/// Validates the specification of a claim.
+/// Validates the spec of a PersistentVolumeClaim.
 pub fn claim(spec: &PersistentVolumeClaimSpec, path: &Path, errors: &mut Errors) {
     let modes = path.child("accessModes");
     if spec.access_modes.is_empty() {
@@ -98,7 +98,7 @@ pub fn claim(spec: &PersistentVolumeClaimSpec, path: &Path, errors: &mut Errors)
     }
 }
 
-/// Validates the ways in which a volume can be used, or is to be used.
+/// Validates the access modes of a volume or claim.
 pub fn access_modes(modes: &[String], path: &Path, errors: &mut Errors) {
     for mode in modes {
         errors.one_of(path, mode, &ACCESS_MODES);
@@ -110,7 +110,7 @@ pub fn access_modes(modes: &[String], path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Validates the name of a driver.
+/// Validates the name of a CSI driver.
 pub fn driver_name(driver: &str, path: &Path, errors: &mut Errors) {
     if driver.is_empty() {
         return errors.required(path, "");

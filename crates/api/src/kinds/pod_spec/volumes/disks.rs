@@ -1,4 +1,4 @@
-//! Volumes that are disks.
+//! Validates block device volume sources.
 
 use squall_proto::core::v1::{
     AwsElasticBlockStoreVolumeSource, AzureDiskVolumeSource, CinderVolumeSource, FcVolumeSource,
@@ -9,19 +9,19 @@ use super::required;
 use crate::field::{Errors, Path};
 use crate::names::dns1123_label;
 
-/// Checks a disk of Google Compute Engine.
+/// Validates a GCE persistent disk.
 pub fn gce(source: &GcePersistentDiskVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.pd_name, "pdName", path, errors);
     partition(source.partition, path, errors);
 }
 
-/// Checks a volume of the Elastic Block Store.
+/// Validates an AWS Elastic Block Store volume.
 pub fn aws(source: &AwsElasticBlockStoreVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.volume_id, "volumeID", path, errors);
     partition(source.partition, path, errors);
 }
 
-/// Kubernetes allows 0, which means the whole disk, and does not say so.
+/// Validates a partition number. Despite its message, Kubernetes allows 0, which means the whole disk.
 fn partition(partition: i32, path: &Path, errors: &mut Errors) {
     if !(0..=255).contains(&partition) {
         errors.invalid(&path.child("partition"), &partition, "must be between 1 and 255, inclusive");
@@ -43,7 +43,7 @@ pub(super) fn iscsi(source: &IscsiVolumeSource, path: &Path, errors: &mut Errors
     }
 }
 
-/// Validates the length of what a volume is called on its node.
+/// Validates the length of the iSCSI interface name `<volume name>:<target portal>`.
 pub(super) fn iscsi_name(source: &IscsiVolumeSource, volume: &str, path: &Path, errors: &mut Errors) {
     if volume.len().saturating_add(source.target_portal.len()).saturating_add(1) > 64 {
         let detail = "Total length of <volume name>:<iscsi.targetPortal> must be under 64 characters if \
@@ -67,7 +67,7 @@ fn initiator(name: &str, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// `iqn.2001-04.com.example:storage`
+/// Returns whether `name` is an iSCSI qualified name such as `iqn.2001-04.com.example:storage`.
 fn is_iqn(name: &str) -> bool {
     let Some((head, tail)) = name.split_once(':') else { return false };
     let Some((date, domain)) = head.strip_prefix("iqn.").and_then(|rest| rest.split_once('.')) else { return false };
@@ -79,7 +79,7 @@ fn is_iqn(name: &str) -> bool {
     is_date && is_domain && !tail.is_empty() && !tail.contains(|c: char| ",;*&$|".contains(c) || c.is_whitespace())
 }
 
-/// `eui.` or `naa.` and so many letters and digits.
+/// Returns whether the prefix `eui.` or `naa.` is followed by `length` alphanumeric characters.
 fn is_world_wide(name: &str, length: usize) -> bool {
     name.get(4..).is_some_and(|id| id.len() == length && id.chars().all(|c| c.is_ascii_alphanumeric()))
 }
@@ -98,7 +98,7 @@ pub(super) fn cinder(source: &CinderVolumeSource, path: &Path, errors: &mut Erro
     }
 }
 
-/// Checks a volume behind Fibre Channel.
+/// Validates a Fibre Channel volume.
 pub fn fibre_channel(source: &FcVolumeSource, path: &Path, errors: &mut Errors) {
     let targets = path.child("targetWWNs");
     match (source.target_ww_ns.is_empty(), source.wwids.is_empty()) {
@@ -117,7 +117,7 @@ pub fn fibre_channel(source: &FcVolumeSource, path: &Path, errors: &mut Errors) 
     }
 }
 
-/// Checks a disk of Azure.
+/// Validates an Azure disk.
 pub fn azure(source: &AzureDiskVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.disk_name, "diskName", path, errors);
     required(&source.disk_uri, "diskURI", path, errors);

@@ -1,4 +1,4 @@
-//! Volumes with files: of the node, and of config maps, secrets and the pod's own fields.
+//! Validates file-based volume sources: host paths, ConfigMaps, Secrets and the downward API.
 
 use squall_proto::core::v1::{
     ConfigMapVolumeSource, DownwardApiVolumeFile, DownwardApiVolumeSource, GitRepoVolumeSource, HostPathVolumeSource,
@@ -12,7 +12,7 @@ use crate::kinds::pod_spec::environment::{FILE_FIELDS, validate_field, validate_
 const HOST_PATHS: [&str; 8] =
     ["", "BlockDevice", "CharDevice", "Directory", "DirectoryOrCreate", "File", "FileOrCreate", "Socket"];
 
-/// Checks a path of the node.
+/// Validates a `hostPath` volume.
 pub fn host_path(source: &HostPathVolumeSource, path: &Path, errors: &mut Errors) {
     if source.path.is_empty() {
         errors.required(&path.child("path"), "");
@@ -44,7 +44,7 @@ pub(super) fn config_map(source: &ConfigMapVolumeSource, path: &Path, errors: &m
 pub(super) fn downward_api(source: &DownwardApiVolumeSource, path: &Path, errors: &mut Errors) {
     mode(source.default_mode, "defaultMode", path, errors);
     for file in &source.items {
-        // Kubernetes does not say which.
+        // Kubernetes omits the item's index from the path.
         downward_file(file, path, errors);
     }
 }

@@ -35,7 +35,7 @@ pub(super) fn validate<'a>(
         let mut own = Errors::default();
         validate_source(volume, pod, &path, &mut own);
         if let Some(image) = volume.volume_source.image.as_ref().filter(|_| is_pod) {
-            // Kubernetes: the owner of a template may fill it in later.
+            // As in Kubernetes, a template may omit the reference, because its controller may set it later.
             required(&image.reference, "reference", &path.child("image"), &mut own);
         }
         if volume.name.is_empty() {
@@ -61,7 +61,7 @@ pub(super) fn validate<'a>(
     valid
 }
 
-/// A token needs the service account that it is for.
+/// Validates that projected tokens are used only with a service account name.
 pub(super) fn validate_tokens(spec: &PodSpec, path: &Path, errors: &mut Errors) {
     if !spec.service_account_name.is_empty() {
         return;
@@ -76,12 +76,12 @@ pub(super) fn validate_tokens(spec: &PodSpec, path: &Path, errors: &mut Errors) 
     }
 }
 
-/// Kubernetes: the claim of an ephemeral volume is named after its pod and itself.
+/// Returns the name of an ephemeral volume's claim, which Kubernetes derives from the pod and volume names.
 fn claim_name(pod: &str, volume: &Volume) -> String {
     format!("{pod}-{}", volume.name)
 }
 
-/// The sources of one volume, of which there may be one.
+/// Checks the sources of one volume, of which only one may be set.
 struct Sources<'a> {
     path: &'a Path,
     errors: &'a mut Errors,
@@ -93,7 +93,7 @@ impl Sources<'_> {
         self.check_named(source, (name, name), rule);
     }
 
-    /// Kubernetes names a few sources in another way if they are too many.
+    /// Like `check`, for the few sources that Kubernetes names differently in the error about multiple sources.
     fn check_named<T>(
         &mut self,
         source: Option<&T>,

@@ -9,7 +9,7 @@ use squall_proto::core::v1::{
 use super::{files, paths, required};
 use crate::field::{Errors, Path};
 
-/// The shortest and the longest life of a token, in seconds.
+/// The minimum and maximum lifetime of a token, in seconds.
 const MIN_TOKEN: i64 = 600;
 const MAX_TOKEN: i64 = 1 << 32;
 
@@ -53,7 +53,7 @@ impl<'a> Files<'a> {
         }
     }
 
-    /// Takes a path; `value` is printed if another source has it already.
+    /// Registers a file path. If another source already uses it, reports an error with `value`.
     fn take(&mut self, file: &'a str, value: &str) {
         if !file.is_empty() && !self.seen.insert(file) {
             self.errors.invalid(self.volume, &value, "conflicting duplicate paths");

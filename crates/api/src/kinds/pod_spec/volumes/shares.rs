@@ -8,7 +8,7 @@ use squall_proto::core::v1::{
 use super::required;
 use crate::field::{Errors, Path};
 
-/// Checks a share of a file server.
+/// Validates an NFS volume.
 pub fn nfs(source: &NfsVolumeSource, path: &Path, errors: &mut Errors) {
     required(&source.server, "server", path, errors);
     required(&source.path, "path", path, errors);
