@@ -1,4 +1,4 @@
-//! Chromium without a window, driven as a user drives it: by real clicks. It speaks the DevTools protocol.
+//! Drives headless Chromium over the DevTools protocol, with real mouse clicks.
 
 use std::process::Stdio;
 use std::time::Duration;
@@ -17,11 +17,11 @@ use tokio_tungstenite::tungstenite::Message;
 
 use crate::holds;
 
-/// The timeout of a question to the browser.
+/// The timeout of a DevTools request.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Returns where to click on an element that a function finds, or null. Until `wasHit` says if the click came to it, other
-/// elements get no clicks.
+/// A script that returns the coordinates of the element that `find` returns, or null. It blocks clicks on other
+/// elements until `wasHit` is called to check whether the click reached the target.
 const AIM: &str = "(find) => {
     const element = find();
     if (element === null) return null;
@@ -44,7 +44,7 @@ const AIM: &str = "(find) => {
     return [box.x + box.width / 2, box.y + box.height / 2];
 }";
 
-/// A browser with one page. Dropping it ends it.
+/// A browser with one page. The browser is killed on drop.
 pub struct Browser {
     _process: Child,
     _profile: TempDir,
@@ -73,14 +73,14 @@ impl Browser {
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(None),
             started => started.context("starting chromium")?,
         };
-        let mut lines = BufReader::new(process.stderr.take().context("its output")?).lines();
+        let mut lines = BufReader::new(process.stderr.take().context("capturing chromium's stderr")?).lines();
         let address = loop {
-            let line = lines.next_line().await?.context("chromium ended")?;
+            let line = lines.next_line().await?.context("chromium exited before it was ready")?;
             if let Some((_, address)) = line.split_once("listening on ") {
                 break address.to_owned();
             }
         };
-        // It must be able to go on writing.
+        // Keep draining stderr so that Chromium never blocks on a full pipe.
         tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
         let host = address.trim_start_matches("ws://").split('/').next().unwrap_or_default();
         let (stream, _) = tokio_tungstenite::client_async(&address, TcpStream::connect(host).await?).await?;
@@ -94,7 +94,7 @@ impl Browser {
         Ok(Some(browser))
     }
 
-    /// Opens another address in the page.
+    /// Navigates the page to `url` and waits for it to load.
     pub async fn go(&self, url: &str) -> anyhow::Result<()> {
         let opened = self.ask("Page.navigate", json!({"url": url})).await?;
         ensure!(opened["errorText"].is_null(), "opening {url}: {opened}");
@@ -118,9 +118,9 @@ impl Browser {
                     return Ok(answer["result"].clone());
                 }
             }
-            bail!("chromium has closed the connection")
+            bail!("chromium closed the connection")
         };
-        tokio::time::timeout(LIMIT, answered).await.with_context(|| format!("chromium does not answer {method}"))?
+        tokio::time::timeout(LIMIT, answered).await.with_context(|| format!("chromium did not respond to {method}"))?
     }
 
     /// Evaluates an expression in the page.
@@ -131,7 +131,7 @@ impl Browser {
         Ok(answer["result"]["value"].clone())
     }
 
-    /// Returns the text that the page shows.
+    /// Returns the visible text of the page.
     pub async fn text(&self) -> anyhow::Result<String> {
         Ok(self.value("document.body.innerText").await?.as_str().unwrap_or_default().to_owned())
     }
@@ -146,24 +146,24 @@ impl Browser {
         Ok(wait_for(expression, is_true).await?)
     }
 
-    /// Waits until the page shows a text.
+    /// Waits until the page shows `text`.
     pub async fn until_text(&self, text: &str) -> anyhow::Result<()> {
         self.until(&format!("document.body.innerText.includes({})", json!(text))).await
     }
 
-    /// Clicks in the middle of the first element that a CSS selector finds.
+    /// Clicks the center of the first element that matches a CSS selector.
     ///
-    /// A live page moves its elements. A click that would hit another one has no effect, and is done again.
+    /// Elements move while the page updates. A click that would hit another element is blocked and retried.
     pub async fn click(&self, selector: &str) -> anyhow::Result<()> {
         let found = format!("document.querySelector({})", json!(selector));
         let clicked = async || {
             let hit = self.try_click(&found).await.map_err(|error| format!("{error:#}"))?;
-            holds(hit, format!("{found} was missed"))
+            holds(hit, format!("the click missed {found}"))
         };
         Ok(wait_for(&format!("a click on {found}"), clicked).await?)
     }
 
-    /// Clicks once, and returns whether an element was there and was hit.
+    /// Clicks once, and returns whether the element existed and was hit.
     async fn try_click(&self, found: &str) -> anyhow::Result<bool> {
         let place = self.value(&format!("({AIM})(() => {found})")).await?;
         if place.is_null() {
@@ -173,11 +173,11 @@ impl Browser {
             let event = json!({"type": kind, "x": place[0], "y": place[1], "button": "left", "clickCount": 1});
             self.ask("Input.dispatchMouseEvent", event).await?;
         }
-        // A click may have opened another page.
+        // The click may have navigated to another page, where `wasHit` is undefined.
         Ok(self.value("window.wasHit?.() ?? true").await? == json!(true))
     }
 
-    /// Types a text into the element that has the focus.
+    /// Types `text` into the focused element.
     pub async fn type_in(&self, text: &str) -> anyhow::Result<()> {
         self.ask("Input.insertText", json!({"text": text})).await.map(drop)
     }

@@ -1,4 +1,4 @@
-//! Runs `ctl` as a user does: arguments in, text and an exit code out.
+//! Runs `ctl` as a subprocess and captures its output and exit code.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -14,20 +14,20 @@ use crate::transcript::Shell;
 /// The timeout of a command.
 const LIMIT: Duration = Duration::from_secs(300);
 
-/// `ctl` in a working directory.
+/// Runs `ctl` in a given working directory.
 pub struct Ctl {
     program: PathBuf,
     folder: PathBuf,
-    /// The user and group that commands run as; `None` for this user.
+    /// The user and group ID to run commands as, or `None` for the current user.
     user: Option<u32>,
-    /// Variables that commands find in their environment.
+    /// Extra environment variables for every command.
     variables: Vec<(String, String)>,
 }
 
 /// The result of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Output {
-    /// The exit code, or -1 if a signal ended the command.
+    /// The exit code, or -1 if the command was killed by a signal.
     pub code: i32,
     /// The text on standard output.
     pub stdout: String,
@@ -36,9 +36,9 @@ pub struct Output {
 }
 
 impl Ctl {
-    /// Finds the program; commands run in this folder.
+    /// Locates the `ctl` binary. Commands run in `dir`.
     pub fn in_folder(folder: &Path) -> anyhow::Result<Self> {
-        let own = std::env::current_exe().context("finding this program")?;
+        let own = std::env::current_exe().context("locating the test binary")?;
         let program = own.ancestors().map(|folder| folder.join("ctl")).find(|path| path.is_file());
         Ok(Self {
             program: program.context("ctl is not built; run ./check")?,
@@ -48,20 +48,20 @@ impl Ctl {
         })
     }
 
-    /// Returns the same for another user (only root may do so), for whom the program is at this path.
+    /// Runs commands as another user, with the binary at the given path. Requires root.
     #[must_use]
     pub fn of_user(self, user: u32, program: PathBuf) -> Self {
         Self { program, user: Some(user), ..self }
     }
 
-    /// Returns the same, whose commands find a variable in their environment.
+    /// Sets an environment variable for every command.
     #[must_use]
     pub fn with_variable(mut self, name: &str, value: &str) -> Self {
         self.variables.push((name.to_owned(), value.to_owned()));
         self
     }
 
-    /// Returns the same in a folder within this one.
+    /// Returns a copy that runs commands in the subdirectory `name`.
     #[must_use]
     pub fn in_subfolder(&self, name: &str) -> Self {
         Self {
@@ -72,13 +72,13 @@ impl Ctl {
         }
     }
 
-    /// Returns the path of the program.
+    /// Returns the path of the `ctl` binary.
     #[must_use]
     pub fn program(&self) -> &Path {
         &self.program
     }
 
-    /// Returns a shell in which `ctl` is this program.
+    /// Returns a transcript shell in which `ctl` runs this binary.
     #[must_use]
     pub fn shell(&self, kubeconfig: &Path) -> Shell {
         Shell {
@@ -89,26 +89,26 @@ impl Ctl {
         }
     }
 
-    /// Returns a shell in which `squall` is the one program of that name.
+    /// Returns a transcript shell in which `squall` runs the all-in-one binary.
     #[must_use]
     pub fn squall_shell(&self, kubeconfig: &Path) -> Shell {
         let program = self.program.with_file_name("squall");
         Shell { name: "squall".to_owned(), program, ..self.shell(kubeconfig) }
     }
 
-    /// Runs a command without input; spaces separate the words.
+    /// Runs a command with empty input. `args` is split at spaces.
     pub async fn run(&self, words: &str) -> anyhow::Result<Output> {
         self.run_with(words, "").await
     }
 
-    /// Runs a command that must succeed; the error has all of its output.
+    /// Runs a command that must succeed. On failure, the error includes the full output.
     pub async fn succeed(&self, words: &str) -> anyhow::Result<Output> {
         let output = self.run(words).await?;
         ensure!(output.code == 0, "ctl {words}: {output:?}");
         Ok(output)
     }
 
-    /// Runs a command with its output in this file.
+    /// Runs a command with its standard output redirected to `file`.
     pub async fn run_into(&self, file: &str, words: &str) -> anyhow::Result<Output> {
         let file = File::options().write(true).open(file)?;
         let child = self.command(words).stdin(Stdio::null()).stdout(file).spawn().context("starting ctl")?;
@@ -131,11 +131,11 @@ impl Ctl {
         command
     }
 
-    /// Runs a command with this text as input.
+    /// Runs a command with `input` on its standard input.
     pub async fn run_with(&self, words: &str, input: &str) -> anyhow::Result<Output> {
         let mut child = self.start(words)?;
-        let mut stdin = child.stdin.take().context("its input")?;
-        // A command that does not read its input closes it.
+        let mut stdin = child.stdin.take().context("opening the stdin of ctl")?;
+        // The write fails if the command exits without reading its input.
         drop(stdin.write_all(input.as_bytes()).await);
         drop(stdin);
         Output::of(child).await
@@ -143,7 +143,7 @@ impl Ctl {
 }
 
 impl Output {
-    /// Waits for a command's output.
+    /// Waits for `child` to exit and collects its output.
     pub async fn of(child: Child) -> anyhow::Result<Self> {
         let ended = tokio::time::timeout(LIMIT, child.wait_with_output()).await;
         let output = ended.with_context(|| format!("the command timed out after {LIMIT:?}"))??;

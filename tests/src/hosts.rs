@@ -1,5 +1,5 @@
-//! Several hosts on one machine: network namespaces with a switch between them. They reach nothing else. Only root can make
-//! them.
+//! Emulates several hosts on one machine, as network namespaces connected by a bridge. The hosts cannot reach any other
+//! network. Requires root.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -9,16 +9,16 @@ use tokio::process::Child;
 
 use crate::ctl::Output;
 
-/// Hosts at `10.0.0.1`, `10.0.0.2` and so on, as root of each.
+/// A set of hosts at `10.0.0.1`, `10.0.0.2` and so on. Commands run as root.
 pub struct Hosts {
     names: Vec<String>,
-    /// The namespace of the switch; the names of the others begin with it.
+    /// The namespace of the bridge, which is also the prefix of the hosts' namespaces.
     switch: String,
     folder: PathBuf,
     path: String,
 }
 
-/// Whether this test may make namespaces.
+/// Returns whether this process can create network namespaces.
 #[must_use]
 pub fn may_have_hosts() -> bool {
     let tried = format!("sqtry{}", std::process::id());
@@ -28,7 +28,7 @@ pub fn may_have_hosts() -> bool {
 }
 
 impl Hosts {
-    /// Makes hosts with these names. Commands run in a folder, and find the programs in another one.
+    /// Creates the named hosts. Commands run in `dir`, with `bin_dir` at the front of `PATH`.
     pub fn new(names: &[&str], folder: &Path, programs: &Path) -> anyhow::Result<Self> {
         let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap_or_default());
         let switch = format!("sq{}", std::process::id());
@@ -44,10 +44,10 @@ impl Hosts {
         ip(&format!("-n {} {words}", self.switch))
     }
 
-    /// Connects one more host.
+    /// Adds a host to the network.
     pub fn add(&mut self, name: &str) -> anyhow::Result<()> {
         let (host, number) = (self.space(name), self.names.len() + 1);
-        // First: what is half made is removed too.
+        // Record the name first, so that a partly created host is also cleaned up.
         self.names.push(name.to_owned());
         ip(&format!("netns add {host}"))?;
         self.on_switch(&format!("link add {name} type veth peer name eth0 netns {host}"))?;
@@ -57,7 +57,7 @@ impl Hosts {
         ip(&format!("-n {host} link set lo up"))
     }
 
-    /// Pulls the cable of a host, or plugs it in again.
+    /// Brings a host's network link up or down.
     pub fn connect(&self, name: &str, is_connected: bool) -> anyhow::Result<()> {
         self.on_switch(&format!("link set dev {name} {}", if is_connected { "up" } else { "down" }))
     }
@@ -74,29 +74,29 @@ impl Hosts {
         command
     }
 
-    /// Runs a line of shell on a host, and waits for its end.
+    /// Runs a shell command on a host and waits for it to exit.
     pub async fn run(&self, name: &str, line: &str) -> anyhow::Result<Output> {
         Output::of(self.command(name, line).spawn().context("starting a command on a host")?).await
     }
 
-    /// Runs a line of shell on a host, which must succeed. Returns its output.
+    /// Runs a shell command on a host and returns its standard output. Fails if the command fails.
     pub async fn succeed(&self, name: &str, line: &str) -> anyhow::Result<String> {
         let output = self.run(name, line).await?;
         ensure!(output.code == 0, "on {name}: {line}: {output:?}");
         Ok(output.stdout)
     }
 
-    /// Starts a line of shell on a host.
+    /// Starts a shell command on a host.
     pub fn start(&self, name: &str, line: &str) -> anyhow::Result<Child> {
         self.command(name, line).spawn().context("starting a command on a host")
     }
 
-    /// Kills everything on a host.
+    /// Kills all processes on a host.
     pub fn kill(&self, name: &str) -> anyhow::Result<()> {
         let listed = Command::new("ip").args(["netns", "pids", &self.space(name)]).output()?;
         let pids = String::from_utf8_lossy(&listed.stdout).into_owned();
         for pid in pids.split_whitespace().filter_map(|pid| rustix::process::Pid::from_raw(pid.parse().ok()?)) {
-            // It may have ended meanwhile.
+            // The process may have exited already.
             rustix::process::kill_process(pid, rustix::process::Signal::KILL).unwrap_or_default();
         }
         Ok(())

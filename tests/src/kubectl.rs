@@ -5,15 +5,15 @@ use std::path::{Path, PathBuf};
 
 use crate::transcript::Shell;
 
-/// The minor versions that are looked for on the machine: `kubectl.1.NN` (as in Google's package).
+/// The minor versions to look for on the machine, named `kubectl.1.NN` as in Google's package.
 const MINORS: std::ops::RangeInclusive<u32> = 27..=35;
-/// The minor versions that `.ci/run` installs beside the build.
+/// The minor versions that `.ci/run` installs into the target directory.
 const INSTALLED: [u32; 2] = [36, 37];
 
 /// An installed kubectl.
 #[derive(Debug, Clone)]
 pub struct Kubectl {
-    /// The version, such as `1.32`; empty if it is plain `kubectl`.
+    /// The version, such as `1.32`; empty for an unversioned `kubectl`.
     pub version: String,
     program: PathBuf,
 }
@@ -25,7 +25,7 @@ impl Kubectl {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let mut folders: Vec<PathBuf> = std::env::split_paths(&path).collect();
         let plain = folders.iter().map(|folder| folder.join("kubectl")).find(|program| program.is_file());
-        // The other versions are next to the target of the plain name.
+        // The versioned binaries are next to the target of the `kubectl` symlink.
         let real = plain.as_ref().and_then(|program| program.canonicalize().ok());
         folders.extend(real.and_then(|program| program.parent().map(Path::to_owned)));
         let mut found = BTreeMap::new();
@@ -47,13 +47,13 @@ impl Kubectl {
         }
     }
 
-    /// The program.
+    /// Returns the path of the binary.
     #[must_use]
     pub fn program(&self) -> &Path {
         &self.program
     }
 
-    /// Returns a shell in which `kubectl` is this program.
+    /// Returns a transcript shell in which `kubectl` runs this binary.
     #[must_use]
     pub fn shell(&self, folder: &Path, kubeconfig: &Path) -> Shell {
         Shell {
@@ -65,7 +65,7 @@ impl Kubectl {
     }
 }
 
-/// The target folder of the build: tests run in `target/PROFILE/deps`.
+/// Returns Cargo's target directory. Test binaries are in `target/PROFILE/deps`.
 fn build_folder() -> PathBuf {
     let own = std::env::current_exe().unwrap_or_default();
     own.ancestors().nth(3).map(Path::to_owned).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! A cluster in a temporary folder, which ends with the test; its logs are kept if the test fails.
+//! A per-test cluster in a temporary directory. The cluster stops with the test; its logs are kept if the test fails.
 
 use std::net::SocketAddr;
 
@@ -13,7 +13,7 @@ use tempfile::TempDir;
 
 use crate::ctl::Ctl;
 
-/// A test's own cluster.
+/// A cluster owned by one test.
 pub struct Lab {
     /// The running cluster.
     pub cluster: Cluster,
@@ -27,7 +27,7 @@ impl Drop for Lab {
         if std::thread::panicking()
             && let Some(folder) = self.folder.take()
         {
-            #[expect(clippy::print_stderr, reason = "for the reader of the failed test")]
+            #[expect(clippy::print_stderr, reason = "shows where the logs of a failed test are")]
             {
                 eprintln!("the cluster's logs are in {}", folder.keep().display());
             }
@@ -47,7 +47,7 @@ impl Lab {
         Self::with(tempfile::tempdir()?, options).await
     }
 
-    /// Starts one server of each kind and two nodes with these images in addition to the built-in ones.
+    /// Starts one apiserver, one controller-manager and two nodes, with `images` in addition to the built-in images.
     pub async fn with_images(images: &str) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
         let file = folder.path().join("images.yaml");
@@ -65,7 +65,7 @@ impl Lab {
         Ok(Self { cluster, client, folder: Some(folder) })
     }
 
-    /// Returns `ctl` in a folder where it finds the cluster.
+    /// Returns a [`Ctl`] whose working directory contains this cluster.
     pub fn ctl(&self) -> anyhow::Result<Ctl> {
         Ctl::in_folder(self.cluster.folder().parent().unwrap_or(self.cluster.folder()))
     }
@@ -74,14 +74,14 @@ impl Lab {
     pub async fn create(&self, text: &str) -> anyhow::Result<()> {
         for json in manifest::documents(text).map_err(anyhow::Error::msg)? {
             let word = |field: &str| json.get(field).and_then(|value| value.as_str()).unwrap_or_default().to_owned();
-            let Some(kind) = Kind::of_manifest(&word("apiVersion"), &word("kind")) else { bail!("an unknown kind") };
+            let Some(kind) = Kind::of_manifest(&word("apiVersion"), &word("kind")) else { bail!("unknown kind") };
             let manifest = Manifest { encoding: Some(Encoding::Json(json.to_string().into())) };
             self.client.create(&ResourceRef::collection(kind, "default"), manifest, WriteOptions::default()).await?;
         }
         Ok(())
     }
 
-    /// Returns the API of Deployments in the namespace `default`.
+    /// Returns the Deployment API of the namespace `default`.
     #[must_use]
     pub fn deployments(&self) -> Api<Deployment> {
         Api::new(self.client.clone(), "default")
@@ -101,7 +101,7 @@ impl Lab {
         Ok(())
     }
 
-    /// Waits until all replicas of a Deployment have its newest version and are available.
+    /// Waits until all replicas of a Deployment are updated and available.
     pub async fn rolled_out(&self, name: &str) -> anyhow::Result<Deployment> {
         let rolled_out = wait_for("the rollout to finish", || async {
             match self.deployments().get(name).await {
@@ -120,7 +120,7 @@ impl Lab {
     /// Returns the external address of the service `kubia`, once it accepts connections.
     pub async fn service_address(&self) -> anyhow::Result<SocketAddr> {
         let services: Api<Service> = Api::new(self.client.clone(), "default");
-        let answering = wait_for("the service to answer", || async {
+        let answering = wait_for("the service to accept connections", || async {
             let service = services.get("kubia").await.map_err(|error| error.to_string())?;
             let ingress =
                 service.status.load_balancer.ingress.first().ok_or_else(|| "no external address".to_owned())?;
@@ -130,12 +130,12 @@ impl Lab {
         Ok(answering.await?)
     }
 
-    /// Returns the leading apiserver.
+    /// Waits for a Raft leader among the apiservers and returns its name.
     pub async fn raft_leader(&self) -> anyhow::Result<MemberName> {
         Ok(wait_for("a Raft leader", || leaders::raft_leader(&self.client)).await?.0)
     }
 
-    /// Returns the leading controller-manager.
+    /// Waits for a controller-manager to win the leader election and returns its name.
     pub async fn elected(&self) -> anyhow::Result<MemberName> {
         Ok(wait_for("a controller-manager to lead", || leaders::elected(&self.client)).await?.0)
     }

@@ -1,4 +1,4 @@
-//! Shared code of the black-box tests: a cluster for each test, and `ctl` as a user runs it.
+//! The harness of the black-box tests: one cluster per test, and `ctl` run the way a user runs it.
 
 pub mod browser;
 mod ctl;
@@ -22,7 +22,7 @@ pub use squall_checkers::traffic::{Tally, Traffic};
 pub use squall_client::wait_for;
 pub use webhook::Webhook;
 
-/// A condition for [`wait_for`]: the error shows the state that was seen instead.
+/// Turns a boolean into a condition for [`wait_for`]. The error is the observed state, which is shown on timeout.
 pub fn holds<T>(condition: bool, seen: T) -> Result<(), T> {
     if condition { Ok(()) } else { Err(seen) }
 }

@@ -1,16 +1,16 @@
-//! Random manifests, for tests that compare two ways to the same object.
+//! Random manifests, for tests that compare two ways of producing the same object.
 //!
-//! Each draws its parts on its own, so that two manifests of one name differ in which fields they have, in the members of
-//! unions (a volume's source, a probe's handler), and in the elements of lists.
+//! Each manifest is generated independently, so two manifests with the same name differ in the fields they set, in
+//! union members (a volume's source, a probe's handler), and in list elements.
 
 use fastrand::Rng;
 use serde_json::{Map, Value, json};
 
-/// Draws manifests of config maps, services and Deployments.
+/// A generator of ConfigMap, Service and Deployment manifests.
 pub struct Manifests(Rng);
 
 impl Manifests {
-    /// The seed determines the manifests.
+    /// Creates a generator whose output is determined by `seed`.
     #[must_use]
     pub fn of(seed: u64) -> Self {
         Self(Rng::with_seed(seed))
@@ -24,7 +24,7 @@ impl Manifests {
         values[self.0.usize(..values.len())]
     }
 
-    /// A random part of these values, in a random order.
+    /// Returns a random subset of `values`, in random order.
     fn part<'a>(&mut self, values: &[&'a str]) -> Vec<&'a str> {
         let mut part: Vec<&str> = values.iter().copied().filter(|_| self.0.bool()).collect();
         self.0.shuffle(&mut part);
@@ -36,7 +36,7 @@ impl Manifests {
         part.into_iter().map(|key| (key.to_owned(), json!(self.pick(&["x", "y", ""])))).collect()
     }
 
-    /// Sets a field in some of the manifests.
+    /// Sets `field` with a probability of 45%.
     fn maybe(&mut self, object: &mut Value, field: &str, value: impl FnOnce(&mut Self) -> Value) {
         if self.some(45) {
             let value = value(self);
@@ -44,7 +44,7 @@ impl Manifests {
         }
     }
 
-    /// Draws two manifests of one object: any of them may follow the other.
+    /// Generates two manifests for the same object. Either one is a valid update of the other.
     pub fn pair(&mut self, name: &str) -> [Value; 2] {
         let kind = self.0.u8(..3);
         std::array::from_fn(|_| {
@@ -99,7 +99,7 @@ impl Manifests {
     }
 
     fn deployment(&mut self) -> Value {
-        // Paused, so that no ReplicaSets are in the way.
+        // Paused, so that the controller creates no ReplicaSets.
         let mut spec = json!({"paused": true, "replicas": self.0.u8(1..4), "selector": {"matchLabels": {"app": "x"}}});
         self.maybe(&mut spec, "strategy", |random| match random.0.u8(..3) {
             0 => json!({"type": "Recreate"}),
@@ -155,7 +155,7 @@ impl Manifests {
         }
     }
 
-    /// A container that runs to its end: nothing probes it.
+    /// Generates an init container, which must not have probes or lifecycle hooks.
     fn init_container(&mut self, name: &str) -> Value {
         let mut container = self.container(name, &[]);
         for field in ["readinessProbe", "livenessProbe", "lifecycle"] {

@@ -1,17 +1,17 @@
-//! The modules of a crate and the files that each uses, read from the source: for rules that no linter holds.
+//! Builds the import graph of a crate from its source text, for rules that no linter enforces.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// The path of a module: `["store", "view"]`; empty for the crate's root.
+/// A module path such as `["store", "view"]`; empty for the crate root.
 type Module = Vec<String>;
 
-/// Which file uses which, inside one crate.
+/// The imports between the files of one crate.
 pub struct Graph {
     uses: BTreeMap<PathBuf, BTreeSet<PathBuf>>,
 }
 
-/// Every source file below a folder, without build output.
+/// Returns all Rust source files under `dir`, excluding build output.
 pub fn sources(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![folder.to_owned()];
@@ -29,8 +29,8 @@ pub fn sources(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// The text of a file without its tests and comments. A test is what follows `#[cfg(test)]`, up to a line that ends with a
-/// semicolon or the closing brace of the item.
+/// Returns the text of a file without comments and test code. Test code extends from `#[cfg(test)]` to the semicolon or
+/// closing brace that ends the item.
 fn code(file: &Path) -> String {
     let text = std::fs::read_to_string(file).unwrap_or_default();
     let mut lines = text.lines().map(|line| line.split("//").next().unwrap_or_default());
@@ -47,7 +47,7 @@ fn code(file: &Path) -> String {
             if is_end(line.trim_end(), is_first) {
                 break;
             }
-            // Further attributes stand before the item.
+            // Skip any further attributes before the item.
             is_first = is_first && line.trim_start().starts_with('#');
         }
     }
@@ -63,7 +63,7 @@ fn module_of(file: &Path, source: &Path) -> Module {
     module
 }
 
-/// The paths of a use tree: `a::{b, c::d}` is `a::b` and `a::c::d`.
+/// Expands a use tree into paths: `a::{b, c::d}` becomes `a::b` and `a::c::d`.
 fn expanded(prefix: &str, tree: &str, paths: &mut Vec<String>) {
     let tree = tree.trim();
     let Some(open) = tree.find('{') else {
@@ -88,7 +88,7 @@ fn expanded(prefix: &str, tree: &str, paths: &mut Vec<String>) {
     }
 }
 
-/// Every path that a file takes from its own crate: after `use`, and in the middle of its code.
+/// Returns every crate-local path that `code` refers to, in `use` statements or inline.
 fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
     let mut paths = Vec::new();
     for statement in code.split("use ").skip(1) {
@@ -102,7 +102,7 @@ fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
     }
     for part in code.split("crate::").skip(1) {
         let end = part.find(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter)).unwrap_or(part.len());
-        // `crate::{a, b}` and `crate::a::{b, c}` are use trees, which are read above.
+        // `crate::{a, b}` and `crate::a::{b, c}` are use trees, which were handled above.
         if end > 0 && !part[end..].starts_with('{') {
             paths.push(format!("crate::{}", &part[..end]));
         }
@@ -111,7 +111,7 @@ fn paths(code: &str, children: &BTreeSet<String>) -> Vec<String> {
 }
 
 impl Graph {
-    /// Reads the crate whose sources are in a folder.
+    /// Builds the graph of the crate whose sources are in the directory `source`.
     #[must_use]
     pub fn read(source: &Path) -> Self {
         let files: BTreeMap<Module, PathBuf> =
@@ -126,7 +126,7 @@ impl Graph {
         Self { uses }
     }
 
-    /// Whether one file leads to another, over any number of files.
+    /// Returns whether `from` imports `to`, directly or transitively.
     fn leads(&self, from: &Path, to: &Path) -> bool {
         let (mut seen, mut next) = (BTreeSet::new(), vec![from]);
         while let Some(file) = next.pop() {
@@ -142,20 +142,20 @@ impl Graph {
         false
     }
 
-    /// The uses that close a circle between files of different folders.
+    /// Describes each import between two directories that is part of a cycle.
     #[must_use]
     pub fn circles(&self) -> Vec<String> {
         let mut found = Vec::new();
         for (file, uses) in &self.uses {
             for used in uses.iter().filter(|used| used.parent() != file.parent() && self.leads(used, file)) {
-                found.push(format!("{} uses {}, which leads back to it", file.display(), used.display()));
+                found.push(format!("{} uses {}, which forms an import cycle", file.display(), used.display()));
             }
         }
         found
     }
 }
 
-/// The file that a path leads to.
+/// Returns the file that `path` refers to when used in `module`.
 fn target(path: &str, module: &Module, files: &BTreeMap<Module, PathBuf>) -> PathBuf {
     let mut parts = path.split("::");
     let mut at: Module = Vec::new();
@@ -208,7 +208,7 @@ mod tests {
         assert_eq!(Graph::read(folder.path()).circles(), [""; 0]);
         write(folder.path(), "a/two.rs", "fn f() { crate::b::g() }\n");
         assert_eq!(Graph::read(folder.path()).circles().len(), 2);
-        // What a test uses does not count; what stands behind it does.
+        // Imports in test code are ignored, but imports after the test code count.
         let test = "#[cfg(test)]\nmod tests {\n    use crate::b::B;\n}\n";
         write(folder.path(), "a/two.rs", test);
         assert_eq!(Graph::read(folder.path()).circles(), [""; 0]);

@@ -1,11 +1,11 @@
-//! Pages with commands and their output: a page is a test.
+//! Runs the commands in a Markdown page and compares their output with the output that the page shows.
 
 use crate::transcript::{Shell, masked};
 
-/// The fence of commands that are run; those in other fences are for readers.
+/// The code fence whose commands are run. Commands in other fences are ignored.
 const FENCE: &str = "```console";
 
-/// A page, split into prose and commands.
+/// A Markdown page, split into prose and commands.
 #[derive(Debug)]
 pub struct Page {
     pieces: Vec<Piece>,
@@ -13,7 +13,7 @@ pub struct Page {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Piece {
-    /// Prose, including its fences.
+    /// Prose, including the code fence lines.
     Text(String),
     /// A command and its output.
     Command { command: String, output: String },
@@ -69,7 +69,7 @@ impl Page {
             pieces.push(match piece {
                 Piece::Text(_) => piece.clone(),
                 Piece::Command { command, .. } => {
-                    // As on a terminal: both streams, in order.
+                    // Interleave stdout and stderr, as a terminal does.
                     let printed = shell.run(&format!("{{ {command}\n}} 2>&1")).await?.stdout;
                     Piece::Command { command: command.clone(), output: without_repeats(&printed) }
                 }
@@ -88,7 +88,7 @@ impl Page {
         self.pieces.iter().map(text).collect()
     }
 
-    /// Returns the text for comparison: masked, and without the lines that wait for a rollout.
+    /// Returns the text to compare: variable parts are masked and rollout progress lines are removed.
     pub fn compared(&self) -> anyhow::Result<String> {
         let text = masked(&self.text())?;
         Ok(text
@@ -99,7 +99,7 @@ impl Page {
     }
 }
 
-/// Returns the lines of an output, each with its end. A rollout that waits says so again and again; here it does once.
+/// Collapses repeated rollout progress lines into one, and ends every line with a newline.
 fn without_repeats(output: &str) -> String {
     let mut lines: Vec<&str> = output.lines().collect();
     lines.dedup_by(|line, before| line == before && line.starts_with("Waiting for deployment "));

@@ -1,4 +1,4 @@
-//! Finds processes by their working directory, to detect and to end those that a launcher or a test left behind.
+//! Finds processes by their working directory, to detect and kill processes leaked by a launcher or a test.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -11,36 +11,36 @@ use tempfile::TempDir;
 
 use crate::{Ctl, holds, wait_for};
 
-/// Returns the processes in a folder or below it, whether the folder exists or not.
+/// Returns the processes whose working directory is `dir` or below it, even if `dir` was deleted.
 pub fn processes_in(folder: &Path) -> Vec<i32> {
-    // Compare as text: the kernel appends a note to the path of a removed folder.
+    // Compare as text: the kernel appends ` (deleted)` to the path of a removed directory.
     let folder = folder.to_string_lossy();
     all().filter(|pid| cwd(*pid).is_some_and(|cwd| cwd.to_string_lossy().starts_with(&*folder))).collect()
 }
 
-/// Waits until no process runs in a folder.
+/// Waits until no process runs in `dir`.
 pub async fn nothing_runs_in(folder: &Path) -> anyhow::Result<()> {
-    let ended = wait_for("all processes to end", || async {
+    let ended = wait_for("all processes to exit", || async {
         let left = processes_in(folder);
-        holds(left.is_empty(), format!("{left:?} still run"))
+        holds(left.is_empty(), format!("{left:?} are still running"))
     });
     Ok(ended.await?)
 }
 
 /// Sends a signal to a process.
 pub fn send(pid: Option<u32>, signal: Signal) -> anyhow::Result<()> {
-    let pid = pid.and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw).context("it has ended already")?;
+    let pid = pid.and_then(|pid| i32::try_from(pid).ok()).and_then(Pid::from_raw).context("the process has already exited")?;
     Ok(kill_process(pid, signal)?)
 }
 
-/// Limits the size of a process's files: each further write fails, as on a full disk.
+/// Limits the size of the files that a process writes. Writes past the limit fail, as on a full disk.
 pub fn limit_files(pid: i32, bytes: u64) -> anyhow::Result<()> {
     let limit = Rlimit { current: Some(bytes), maximum: Some(bytes) };
-    prlimit(Pid::from_raw(pid), Resource::Fsize, limit).context("limiting the files of a process")?;
+    prlimit(Pid::from_raw(pid), Resource::Fsize, limit).context("limiting the file size of a process")?;
     Ok(())
 }
 
-/// Returns the folder of a launcher's cluster, which is its members' working directory.
+/// Returns the directory of the cluster that a launcher started, which is the working directory of its members.
 pub fn folder_of_cluster(launcher: Option<u32>) -> Option<PathBuf> {
     let launcher = launcher?.to_string();
     let mut members = all().filter(|pid| parent(*pid).as_ref() == Some(&launcher));
@@ -58,22 +58,22 @@ fn cwd(pid: i32) -> Option<PathBuf> {
 
 fn parent(pid: i32) -> Option<String> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The parent is the second field after the name, which ends with the last bracket.
+    // The parent PID is the second field after the command name, which ends at the last parenthesis.
     stat.rsplit(')').next()?.split_whitespace().nth(1).map(str::to_owned)
 }
 
-/// An empty folder. Processes that a failed test leaves running in it are killed.
+/// A temporary directory. Any process still running in it is killed on drop.
 pub struct Scratch(TempDir);
 
 impl Scratch {
-    /// Creates the folder and returns it with `ctl` in it.
+    /// Creates the directory and a [`Ctl`] that runs in it.
     pub fn new() -> anyhow::Result<(Self, Ctl)> {
         let folder = tempfile::tempdir()?;
         let ctl = Ctl::in_folder(folder.path())?;
         Ok((Self(folder), ctl))
     }
 
-    /// Returns the folder's path.
+    /// Returns the path of the directory.
     pub fn path(&self) -> &Path {
         self.0.path()
     }
@@ -88,10 +88,10 @@ impl Drop for Scratch {
     }
 }
 
-/// Returns the running members of a cluster and their process ids.
+/// Returns the PID of each running cluster member, by member name.
 pub async fn running(ctl: &Ctl) -> anyhow::Result<BTreeMap<String, i64>> {
     let status = ctl.run("cluster status -o json").await?;
     let status: Value = serde_json::from_str(&status.stdout)?;
-    let members = status["members"].as_array().context("its members")?.iter();
+    let members = status["members"].as_array().context("the status lists no members")?.iter();
     Ok(members.filter_map(|member| Some((member["name"].as_str()?.to_owned(), member["pid"].as_i64()?))).collect())
 }

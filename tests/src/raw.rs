@@ -1,4 +1,4 @@
-//! Raw connections to an apiserver: they send and read what no well-behaved client would.
+//! Raw connections to an apiserver, for sending requests that a well-behaved client would not send.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,10 +13,10 @@ use tokio_rustls::rustls::pki_types::pem::PemObject;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, ServerName};
 use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 
-/// Longest wait for any answer.
+/// The timeout for connecting and for reading a response.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The protocol that a connection asks for.
+/// The protocol to negotiate with ALPN.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     /// HTTP/1.1.
@@ -25,12 +25,12 @@ pub enum Protocol {
     Http2,
 }
 
-/// The certificate that a connection presents.
+/// The client certificate to present.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Identity {
-    /// Nobody's.
+    /// No certificate.
     Anonymous,
-    /// That of the kubeconfig's user.
+    /// The certificate of the kubeconfig's user.
     User,
 }
 
@@ -39,30 +39,30 @@ pub enum Identity {
 pub struct Raw {
     entry: Arc<ClusterEntry>,
     address: String,
-    /// Lines of the head of each request, each with its end.
+    /// Extra header lines for every request, each terminated by CRLF.
     lines: String,
 }
 
 impl Raw {
-    /// Prepares connections with the credentials of a kubeconfig.
+    /// Creates a connector that uses the credentials of a kubeconfig entry.
     pub fn of(entry: ClusterEntry) -> anyhow::Result<Self> {
         let address = entry.endpoints.first().and_then(|url| url.strip_prefix("https://"));
         let address = address.context("no apiserver")?.to_owned();
         Ok(Self { entry: Arc::new(entry), address, lines: String::new() })
     }
 
-    /// Returns the same with one more line in the head of each request: `Impersonate-User: eve`.
+    /// Returns a copy that adds a header line, such as `Impersonate-User: eve`, to every request.
     #[must_use]
     pub fn with_line(&self, line: &str) -> Self {
         Self { lines: format!("{}{line}\r\n", self.lines), ..self.clone() }
     }
 
-    /// Connects without a word.
+    /// Opens a TCP connection without sending anything.
     pub async fn silent(&self) -> anyhow::Result<TcpStream> {
         Ok(TcpStream::connect(&self.address).await?)
     }
 
-    /// Connects and shakes hands.
+    /// Opens a connection and completes the TLS handshake.
     pub async fn connect(&self, identity: Identity, protocol: Protocol) -> anyhow::Result<TlsStream<TcpStream>> {
         let mut roots = RootCertStore::empty();
         for certificate in CertificateDer::pem_slice_iter(&self.entry.ca) {
@@ -86,7 +86,7 @@ impl Raw {
         Ok(tokio::time::timeout(PATIENCE, TlsConnector::from(Arc::new(config)).connect(name, stream)).await??)
     }
 
-    /// Sends one request on a connection of its own. Returns the status code and the answer.
+    /// Sends one request on a new connection. Returns the status code and the full response.
     pub async fn ask(
         &self,
         identity: Identity,
@@ -102,7 +102,7 @@ impl Raw {
             self.lines
         );
         stream.write_all(head.as_bytes()).await?;
-        // The server may answer before it has read the body, and close.
+        // The server may respond and close the connection before it has read the body.
         drop(stream.write_all(body).await);
         let mut answer = Vec::new();
         let read = tokio::time::timeout(PATIENCE, stream.read_to_end(&mut answer)).await?;
@@ -110,7 +110,7 @@ impl Raw {
         let code = text.split(' ').nth(1).and_then(|code| code.parse().ok());
         match code {
             Some(code) => Ok((code, text)),
-            None => Err(anyhow::anyhow!("no answer: {read:?}")),
+            None => Err(anyhow::anyhow!("no response: {read:?}")),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! An apiserver over REST, in JSON.
+//! A minimal JSON client for the REST API.
 
 use std::path::Path;
 
@@ -8,7 +8,7 @@ use squall_client::{ClusterEntry, Kubeconfig};
 use crate::Lab;
 use crate::raw::{Identity, Raw};
 
-/// An apiserver over REST, as its administrator.
+/// A REST client with admin credentials.
 pub struct Rest(Raw);
 
 impl Rest {
@@ -17,25 +17,25 @@ impl Rest {
         Ok(Self(Raw::of(Kubeconfig::read(&lab.cluster.kubeconfig())?.current()?)?))
     }
 
-    /// Connects to the server that a kubeconfig names, as clients of Kubernetes do.
+    /// Connects to the `server` of a kubeconfig, as Kubernetes clients do.
     pub fn behind(kubeconfig: &Path) -> anyhow::Result<Self> {
         let config = Kubeconfig::read(kubeconfig)?;
         let endpoints = vec![config.server()?.to_owned()];
         Ok(Self(Raw::of(ClusterEntry { endpoints, ..config.current()? })?))
     }
 
-    /// Connects to another apiserver of a cluster.
+    /// Connects to the apiserver with the given index.
     pub fn of_member(lab: &Lab, index: usize) -> anyhow::Result<Self> {
         let entry = Kubeconfig::read(&lab.cluster.kubeconfig())?.current()?;
         Ok(Self(Raw::of(ClusterEntry { endpoints: vec![lab.cluster.apiserver_url(index)], ..entry })?))
     }
 
-    /// Sends a request with a body of this type. Returns the status code and the JSON of the answer.
+    /// Sends a request with a body of the given content type. Returns the status code and the JSON response.
     pub async fn send(&self, method: &str, path: &str, kind: &str, body: &Value) -> anyhow::Result<(u16, Value)> {
         let text = if body.is_null() { String::new() } else { body.to_string() };
         let (code, answer) = self.0.ask(Identity::User, method, path, kind, text.as_bytes()).await?;
         let (head, body) = answer.split_once("\r\n\r\n").unwrap_or_default();
-        // JSON has no such line break, so every other line is the length of a chunk.
+        // The JSON contains no CRLF, so lines alternate between chunk size and chunk data.
         let body = if head.contains("transfer-encoding: chunked") {
             body.split("\r\n").skip(1).step_by(2).collect()
         } else {
@@ -44,7 +44,7 @@ impl Rest {
         Ok((code, serde_json::from_str(&body).unwrap_or(Value::Null)))
     }
 
-    /// Reads a path until the answer ends, and returns all of it as text.
+    /// Sends a GET request and returns the full response as text.
     pub async fn text(&self, path: &str) -> anyhow::Result<String> {
         Ok(self.0.ask(Identity::User, "GET", path, "", b"").await?.1)
     }

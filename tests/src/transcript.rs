@@ -1,4 +1,4 @@
-//! Transcripts of a command line: commands with output and exit code, which are run again and compared.
+//! Command-line transcripts: recorded commands with their output and exit code, which tests rerun and compare.
 
 use std::path::PathBuf;
 use std::process::Stdio;
@@ -8,12 +8,12 @@ use regex::Regex;
 
 use crate::Output;
 
-/// A shell in which one program has a short name.
+/// A shell in which a command name is bound to a specific binary.
 #[derive(Debug, Clone)]
 pub struct Shell {
-    /// The short name: `ctl` or `kubectl`.
+    /// The command name: `ctl` or `kubectl`.
     pub name: String,
-    /// The path of the program.
+    /// The path of the binary.
     pub program: PathBuf,
     /// The working directory.
     pub folder: PathBuf,
@@ -24,10 +24,11 @@ pub struct Shell {
 impl Shell {
     /// Runs a command.
     pub async fn run(&self, command: &str) -> anyhow::Result<Output> {
-        // Scripts and programs that the command starts find the program if it has the same name.
+        // Put the binary's directory on `PATH`, so that subprocesses find the binary if its file name is the command
+        // name.
         let path = std::env::var("PATH").unwrap_or_default();
         let own = self.program.parent().map_or(path.clone(), |folder| format!("{}:{path}", folder.display()));
-        // For real kubectl only the last command of a pipe counts: it fails when its output is not read.
+        // No `pipefail` for real kubectl, which fails when a later command in the pipeline stops reading its output.
         let fail = if self.name != "kubectl" { "set -o pipefail\n" } else { "" };
         let script = format!("{fail}{}() {{ '{}' \"$@\"; }}\n{command}\n", self.name, self.program.display());
         let child = tokio::process::Command::new("bash")
@@ -37,7 +38,7 @@ impl Shell {
             .env("KUBECONFIG", &self.kubeconfig)
             .env("USER", "anna")
             .env_remove("EDITOR")
-            // A version must not use the cache of another version.
+            // Different versions must not share a discovery cache.
             .env("KUBECACHEDIR", self.folder.join(format!("cache-{}", self.name)))
             .stdin(Stdio::null())
             .stdout(Stdio::piped())
@@ -49,7 +50,8 @@ impl Shell {
     }
 }
 
-/// The commands of a transcript (after "$ "); each is followed by its output, its `[stderr]` and its `[exit N]`.
+/// The commands of a transcript. In the text, each command follows `$ ` and precedes its output, `[stderr]` lines and
+/// `[exit N]`.
 #[derive(Debug)]
 pub struct Transcript {
     commands: Vec<String>,
@@ -100,7 +102,7 @@ pub fn masked(text: &str) -> anyhow::Result<String> {
         (r"(?m)^(.*\s)[0-9]+[smh][0-9]*s?( ago)?$", "${1}AGE$2"),
         (r"(?m)(\S) +([0-9]+[smh][0-9]*s?) {2,}", "${1}  AGE  "),
         (r"(?m)^[0-9]+[smh][0-9]*s? {2,}", "AGE  "),
-        // The width of a column depends on its masked values.
+        // Column widths depend on the masked values.
         (r"(?m)(\S) {2,}", "${1}  "),
     ] {
         text = Regex::new(pattern)?.replace_all(&text, mask).into_owned();

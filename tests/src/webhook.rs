@@ -1,4 +1,4 @@
-//! A webhook: a service over HTTPS that apiservers call.
+//! An HTTPS webhook server for apiservers to call.
 
 use std::convert::Infallible;
 use std::future::pending;
@@ -23,20 +23,20 @@ use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 
 use crate::Lab;
 
-/// The answer to a review; `None` never comes.
+/// Returns the response body for a review, or `None` to never respond.
 type Answer = dyn Fn(&Value) -> Option<String> + Send + Sync;
 
-/// A webhook that is called at a URL.
+/// A webhook that is configured by URL.
 pub struct Webhook {
     url: String,
-    /// The authority of its certificate (PEM).
+    /// The CA bundle (PEM).
     ca: String,
-    /// The certificate (PEM).
+    /// The serving certificate (PEM).
     own: String,
 }
 
 impl Webhook {
-    /// Listens on the address of an apiserver, with its certificate, until the test ends.
+    /// Serves on the IP address of the first apiserver, with that apiserver's certificate, until the test ends.
     pub async fn start(lab: &Lab, answer: impl Fn(&Value) -> Option<String> + Send + Sync + 'static) -> Result<Self> {
         let pki = lab.cluster.folder().join("pki");
         let certificate = CertificateDer::from_pem_file(pki.join("apiserver-0.crt"))?;
@@ -61,13 +61,13 @@ impl Webhook {
         Ok(Self { url, ca: read("ca.crt")?, own: read("apiserver-0.crt")? })
     }
 
-    /// Returns the same, whose certificate is listed itself and not its authority, as suites with envtest do it.
+    /// Uses the serving certificate itself as the CA bundle, as envtest suites do.
     #[must_use]
     pub fn listed(self) -> Self {
         Self { ca: self.own.clone(), ..self }
     }
 
-    /// Returns how apiservers reach it.
+    /// Returns the `clientConfig` of this webhook.
     #[must_use]
     pub fn client_config(&self) -> Value {
         json!({"url": self.url, "caBundle": BASE64_STANDARD.encode(&self.ca)})

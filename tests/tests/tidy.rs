@@ -1,7 +1,7 @@
-//! Tests rules that no linter enforces: the directions between crates and inside them, file lengths, module docs, and that
-//! each list and each table of the docs is complete.
+//! Tests rules that no linter enforces: dependency directions between and inside crates, file lengths, module docs, and
+//! the completeness of lists and documentation tables.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -16,7 +16,7 @@ use squall_tests::modules::{Graph, sources};
 /// The maximum length of a file, without its tests.
 const MAX_LINES: usize = 450;
 const BAD_NAMES: [&str; 6] = ["util", "utils", "common", "helpers", "misc", "prelude"];
-/// Libraries that one crate alone may name.
+/// Libraries that only one crate may depend on, each with that crate.
 const OWNERS: [(&str, &str); 3] = [("openraft", "apiserver"), ("prost-build", "proto"), ("rcgen", "cluster")];
 
 fn root() -> PathBuf {
@@ -27,12 +27,12 @@ fn text(path: &str) -> String {
     fs::read_to_string(root().join(path)).unwrap_or_else(|error| panic!("{path}: {error}"))
 }
 
-/// The words between backticks.
+/// Returns the backtick-quoted parts of `text`.
 fn quoted(text: &str) -> Vec<String> {
     text.split('`').skip(1).step_by(2).map(str::to_owned).collect()
 }
 
-/// Each crate and the crates that it uses, as the table of `ARCHITECTURE.md` has it.
+/// Returns each crate and its workspace dependencies, from the table in `ARCHITECTURE.md`.
 fn table() -> BTreeMap<String, BTreeSet<String>> {
     let page = text("ARCHITECTURE.md");
     let rows = page.lines().skip_while(|line| *line != "| crate | what it is for, and why it is one | uses |").skip(2);
@@ -41,7 +41,7 @@ fn table() -> BTreeMap<String, BTreeSet<String>> {
     cells.map(|cells| (quoted(&cells[0])[0].clone(), quoted(cells.last().unwrap()).into_iter().collect())).collect()
 }
 
-/// The name of a crate's package without `squall-`: that of `crates/api` is `api`.
+/// Returns a crate's package name without the `squall-` prefix: `api` for `crates/api`.
 fn package(folder: &str) -> &str {
     match folder {
         "tests/clients" => "client-tests",
@@ -71,12 +71,12 @@ fn crates_use_each_other_as_the_architecture_says() {
         assert_eq!(&used, uses, "{name}: its manifest on the left, ARCHITECTURE.md on the right");
         for (library, owner) in OWNERS {
             let is_named = manifest.lines().any(|line| line.starts_with(library));
-            assert!(!is_named || package(name) == owner, "{name} names {library}");
+            assert!(!is_named || package(name) == owner, "{name} must not depend on {library}");
         }
     }
 }
 
-/// The crates that numbers from outside reach.
+/// The crates that do arithmetic on untrusted input.
 const COUNTING: [&str; 7] =
     ["crates/api", "apiserver", "crates/client", "controller-manager", "crates/process", "kubelet-sim", "proto"];
 
@@ -84,7 +84,7 @@ const COUNTING: [&str; 7] =
 fn no_arithmetic_on_numbers_from_outside_can_panic_or_wrap() {
     for name in COUNTING {
         let held = text(&format!("{name}/src/lib.rs")).contains("warn(clippy::arithmetic_side_effects)");
-        assert!(held, "{name} leaves out the lint for arithmetic");
+        assert!(held, "{name} does not enable the arithmetic lint");
     }
 }
 
@@ -99,15 +99,15 @@ fn no_circle_leads_from_one_folder_to_another() {
 #[test]
 fn files_are_short_say_what_they_are_for_and_have_good_names() {
     let mut checked = 0;
-    // Generated code is as long as it is.
+    // Generated code is exempt.
     let is_written = |path: &PathBuf| !path.starts_with(root().join("proto/src/generated"));
     for path in table().keys().flat_map(|name| sources(&root().join(name))).filter(is_written) {
         let text = fs::read_to_string(&path).unwrap();
         let length = text.split("#[cfg(test)]\nmod tests").next().unwrap().lines().count();
         assert!(length <= MAX_LINES, "{} has {length} lines", path.display());
-        assert!(text.starts_with("//!"), "{} does not begin with its documentation", path.display());
+        assert!(text.starts_with("//!"), "{} does not start with module documentation", path.display());
         let stem = path.file_stem().unwrap().to_string_lossy().into_owned();
-        assert!(!BAD_NAMES.contains(&stem.as_str()), "{} is a drawer", path.display());
+        assert!(!BAD_NAMES.contains(&stem.as_str()), "{} has a vague name", path.display());
         checked += 1;
     }
     assert!(checked > 0, "no sources were found");
@@ -122,14 +122,14 @@ fn tests_wait_for_conditions() {
     }
 }
 
-/// The files of a folder that implement something.
+/// Returns the stems of the source files in `dir` that contain `text`.
 fn files_with(folder: &str, text: &str) -> BTreeSet<String> {
     let found =
         sources(&root().join(folder)).into_iter().filter(|path| fs::read_to_string(path).unwrap().contains(text));
     found.map(|path| path.file_stem().unwrap().to_string_lossy().into_owned()).collect()
 }
 
-/// The right sides of the lines `Name => module,` of a list.
+/// Returns the module names in the `Name => module,` lines of a file.
 fn listed(path: &str) -> BTreeSet<String> {
     let page = text(path);
     let lines = page.lines().filter_map(|line| line.strip_prefix("    ")?.split_once(" => "));
@@ -165,8 +165,8 @@ fn each_controller_is_started_and_described() {
     }
 }
 
-/// The compiler holds that each variant has an arm. This holds that each file of a verb is behind one, and that each
-/// variant has a help text.
+/// The compiler checks that each variant has a match arm. This test checks that each command module is called from an
+/// arm, and that each variant has a help text.
 #[test]
 fn each_verb_has_its_file_its_arm_and_its_help() {
     let (list, cli) = (text("ctl/src/commands/mod.rs"), text("ctl/src/cli/mod.rs"));
@@ -174,14 +174,14 @@ fn each_verb_has_its_file_its_arm_and_its_help() {
         list.lines().filter_map(|line| line.strip_prefix("mod ")?.strip_suffix(';')).collect();
     let helpers = BTreeSet::from(["record"]);
     for module in modules.difference(&helpers) {
-        assert!(list.contains(&format!("=> {module}::")), "no verb is behind ctl/src/commands/{module}");
+        assert!(list.contains(&format!("=> {module}::")), "no command calls ctl/src/commands/{module}");
     }
     let mut helps = false;
     for line in cli.lines().skip_while(|line| !line.starts_with("pub enum Command")) {
         let is_variant = line.starts_with("    ") && line[4..].starts_with(char::is_uppercase) && line.contains('(');
         if is_variant {
             let flattens = ["    Read(", "    Change("].iter().any(|variant| line.starts_with(variant));
-            assert!(helps || flattens, "a verb without a help text: {line}");
+            assert!(helps || flattens, "a command has no help text: {line}");
         }
         helps = (helps && !is_variant) || line.starts_with("    ///");
     }
@@ -200,7 +200,7 @@ fn each_kind_and_each_scenario_is_described() {
     }
 }
 
-/// The code blocks of a page, each with its language.
+/// Returns the language and text of each code block in a page.
 fn blocks(page: &str) -> Vec<(String, String)> {
     let fences: Vec<&str> = page.split("```").collect();
     let inside = fences.iter().skip(1).step_by(2);
@@ -224,7 +224,7 @@ async fn the_code_of_the_guides_is_true() {
             count += 1;
             match language.as_str() {
                 "yaml" => drop(Scenario::read(&code, &name, Path::new(".")).unwrap()),
-                // An excerpt stands in a source as it stands here.
+                // A code excerpt must appear verbatim in a source file.
                 "rust" | "python" => {
                     assert!(all.iter().any(|source| source.contains(&code)), "{name}: no source has\n{code}");
                 }
@@ -236,7 +236,7 @@ async fn the_code_of_the_guides_is_true() {
                         assert_eq!(help.code, 0, "{name}: ctl {command}: {help:?}");
                     }
                 }
-                other => panic!("{name}: nothing runs a block of {other:?}"),
+                other => panic!("{name}: code blocks in {other:?} cannot be checked"),
             }
         }
     }

@@ -24,10 +24,10 @@ pub struct Baseline {
 }
 
 impl Baseline {
-    /// Parses a baseline of any format.
+    /// Parses a baseline of any supported format.
     ///
     /// # Errors
-    /// If a later release wrote it.
+    /// Fails if the baseline was written by a later release.
     pub fn parse(text: &str) -> Result<Self, String> {
         let version = text.lines().find_map(|line| line.trim().strip_prefix(HEADER));
         if let Some(version) = version.filter(|version| *version != VERSION) {
@@ -39,7 +39,7 @@ impl Baseline {
         Ok(Self { lines: lines.map(str::to_owned).collect(), is_format_1: version.is_none() })
     }
 
-    /// Returns a baseline of every finding that fails a test.
+    /// Returns a baseline with every finding that fails the test.
     #[must_use]
     pub fn of(outcome: &Outcome, repository: &Repository) -> Self {
         let lines = outcome.targets.iter().flat_map(|target| {
@@ -64,7 +64,7 @@ impl Baseline {
         self.lines.iter().fold(format!("{HEADER}{VERSION}\n"), |text, line| text + line + "\n")
     }
 
-    /// Marks the findings that it has as known.
+    /// Marks the findings that are in the baseline as known.
     pub fn apply(&self, outcome: &mut Outcome, repository: &Repository) {
         for target in &mut outcome.targets {
             for finding in target.findings.iter_mut().filter(|finding| finding.fails()) {
@@ -80,7 +80,7 @@ impl Baseline {
     }
 }
 
-/// Returns the line of a finding. It has no counts and no line numbers, which change from run to run.
+/// Returns the baseline line of a finding. The line omits counts and line numbers, which change from run to run.
 #[must_use]
 pub fn identity(model: &Model, finding: &Finding, repository: &Repository) -> String {
     let subject = match finding.workload.map(|index| &model.workloads[index].object) {
@@ -98,7 +98,7 @@ pub fn identity(model: &Model, finding: &Finding, repository: &Repository) -> St
     [finding.rule.id(), &subject, &finding.cause].map(|field| visible(field.trim())).join("\t").trim().to_owned()
 }
 
-/// Returns the lines of format 1 that stand for a finding.
+/// Returns the format 1 lines that match a finding.
 fn format_1_lines(model: &Model, finding: &Finding) -> Vec<String> {
     let Some(title) = finding.workload.map(|index| &model.workloads[index].title) else {
         return vec![finding.message.clone(), format!("{}: {}", finding.object, finding.message)];

@@ -7,7 +7,7 @@ use crate::target::Document;
 /// A change to the manifests.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Change {
-    /// Sets a field, and creates the objects around it. A pointer that ends in `/-` appends to a list.
+    /// Sets a field, creating any missing parent objects. A pointer that ends in `/-` appends to a list.
     Set {
         /// The index of the document.
         document: usize,
@@ -50,13 +50,13 @@ impl Change {
     }
 }
 
-/// Returns a field name as a part of a JSON pointer.
+/// Escapes a field name for use in a JSON pointer.
 #[must_use]
 pub fn escape(name: &str) -> String {
     name.replace('~', "~0").replace('/', "~1")
 }
 
-/// Returns the field name that a part of a JSON pointer stands for.
+/// Converts a JSON pointer segment back to a field name.
 #[must_use]
 pub fn unescape(part: &str) -> String {
     part.replace("~1", "/").replace("~0", "~")

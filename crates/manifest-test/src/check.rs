@@ -1,4 +1,4 @@
-//! The checks: what may happen to a workload after it is deployed. `plan::steps` has the steps of each.
+//! The checks: events that can happen to a deployed workload. `plan::steps` defines the steps of each check.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -9,41 +9,42 @@ use squall_lab::scenario::Rolled;
 
 use crate::model::{Model, Role, Strategy, Workload, items};
 
-/// The tolerations of a dead node, in seconds, that are too long to wait for and no longer than Kubernetes' default.
+/// The dead-node tolerations, in seconds, that `node-lost` skips: too long to wait for, but no longer than Kubernetes'
+/// default.
 const ORDINARY_TOLERATION: std::ops::RangeInclusive<i64> = 31..=300;
 
 /// Declares [`Check`] with the name, title, duration and description of each variant.
 macro_rules! checks {
     ($($variant:ident { $name:literal, $title:literal, $seconds:literal, $description:literal })*) => {
-        /// Something that may happen to a workload.
+        /// An event that a workload is tested against.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Check {
             $(#[doc = $description] $variant,)*
         }
 
         impl Check {
-            /// Every check, in the order of the reports.
+            /// Every check, in report order.
             pub const ALL: &[Self] = &[$(Self::$variant),*];
 
-            /// Returns its name on the command line.
+            /// Returns the name of the check on the command line.
             #[must_use]
             pub const fn name(self) -> &'static str {
                 match self { $(Self::$variant => $name),* }
             }
 
-            /// Returns its title in a report.
+            /// Returns the title of the check in reports.
             #[must_use]
             pub const fn title(self) -> &'static str {
                 match self { $(Self::$variant => $title),* }
             }
 
-            /// Returns what happens in it.
+            /// Returns a description of what happens during the check.
             #[must_use]
             pub const fn description(self) -> &'static str {
                 match self { $(Self::$variant => $description),* }
             }
 
-            /// Returns about how many seconds it takes. This balances the checks among clusters.
+            /// Returns the approximate duration in seconds, which is used to balance checks across clusters.
             #[must_use]
             pub const fn estimated_seconds(self) -> u32 {
                 match self { $(Self::$variant => $seconds),* }
@@ -59,7 +60,7 @@ checks! {
         "The new version runs but never listens. The rollout is undone after 20 seconds." }
     Crash { "crash", "new version crashes", 4,
         "The new version listens, and exits after eight seconds each time. The rollout is undone after 30 seconds." }
-    Errors { "errors", "new version answers errors", 4,
+    Errors { "errors", "new version returns errors", 4,
         "The new version passes its probes and fails every other request. The rollout is undone after 20 seconds." }
     NoImage { "no-image", "new image does not exist", 3,
         "The new image was never pushed. The rollout is undone after 20 seconds." }
@@ -77,7 +78,7 @@ checks! {
         "The node with the most pods loses power during a rollout, and returns after 70 seconds." }
     NodeLost { "node-lost", "node stays dead", 15,
         "The node with the most pods loses power for 140 seconds. It applies to pods that tolerate a dead node for more than five minutes, or for at most 30 seconds." }
-    Zone { "zone", "a zone goes", 8,
+    Zone { "zone", "a zone fails", 8,
         "One of three zones, with two of four nodes, loses power for 65 seconds." }
     BackEnd { "back-end", "back ends are down", 9,
         "The databases and queues that a workload connects to are down for a minute." }
@@ -90,7 +91,7 @@ checks! {
 }
 
 impl Check {
-    /// Whether the check can matter for a workload.
+    /// Returns whether the check is relevant to a workload.
     #[must_use]
     pub fn applies(self, model: &Model, workload: &Workload) -> bool {
         let rolls = workload.strategy != Strategy::Manual;
@@ -121,7 +122,7 @@ impl Check {
         }
     }
 
-    /// Whether nothing is broken in the check, so that every lost request is avoidable.
+    /// Returns whether the check is a routine operation, in which every lost request is avoidable.
     #[must_use]
     pub const fn is_routine(self) -> bool {
         matches!(self, Self::Rollout | Self::Undo | Self::Scale | Self::Drain | Self::Failover | Self::Autoscaler)

@@ -1,4 +1,4 @@
-//! A whole test: runs the checks on every target, derives the findings, and verifies the fixes.
+//! Drives a test: runs the checks on every target, derives the findings, and verifies the fixes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -16,45 +16,45 @@ use crate::rule::Rule;
 use crate::runner::{Job, Progress, ProgressCallback, Runner};
 use crate::{rules, schedule, verification};
 
-/// How often the checks of a fix are repeated. On a busy machine, one run may lose a request by chance.
+/// The maximum number of attempts to verify a fix. On a busy machine, a run may lose a request by chance.
 const VERIFICATION_ATTEMPTS: usize = 2;
 
-/// How to test.
+/// The options of a test.
 #[derive(Debug, Clone)]
 pub struct Options {
     /// The checks to run where they apply.
     pub checks: Vec<Check>,
-    /// The number of clusters side by side.
+    /// The number of clusters to run in parallel.
     pub clusters: usize,
     /// An existing directory for the files of the runs.
     pub directory: PathBuf,
     /// Whether to keep the timeline of each run for an HTML report.
     pub keeps_timelines: bool,
-    /// What the models were built with.
+    /// The context that the models were built with.
     pub context: Context,
     /// The findings to ignore.
     pub ignores: Vec<Ignore>,
 }
 
-/// What a test has found.
+/// The result of a test.
 #[derive(Debug, Default)]
 pub struct Outcome {
     /// The result of each target.
     pub targets: Vec<TargetOutcome>,
-    /// What went wrong in the lab, and makes the result uncertain.
+    /// Problems in the lab that make the result uncertain.
     pub warnings: Vec<String>,
-    /// The HTML section of each run, by its number.
+    /// The HTML section of each run, with the run's number.
     pub timelines: Vec<(usize, String)>,
     /// How long the test took.
     pub took: Duration,
 }
 
-/// What a test has found in one target.
+/// The result of a test for one target.
 #[derive(Debug)]
 pub struct TargetOutcome {
-    /// The target.
+    /// The model of the target.
     pub model: Model,
-    /// What happened to each workload, in the order of the model.
+    /// The observed behavior of each workload, in model order.
     pub behaviors: Vec<Behavior>,
     /// The findings.
     pub findings: Vec<Finding>,
@@ -81,7 +81,8 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
         if fixes > 0 {
             progress(Progress::Verifying(fixes));
         }
-        // A later attempt repeats whatever an earlier one has left unverified, so only its warnings still apply.
+        // A later attempt repeats everything that an earlier attempt left unverified, so only the last attempt's
+        // warnings apply.
         let mut warnings = BTreeSet::new();
         for _ in 0..VERIFICATION_ATTEMPTS {
             warnings = verify(&mut outcome.targets, options, &mut runner).await;
@@ -91,7 +92,7 @@ pub fn test(models: Vec<Model>, options: &Options, progress: ProgressCallback) -
     })
 }
 
-/// Runs the checks on the manifests as they are.
+/// Runs the checks on the unmodified manifests.
 async fn observe(
     models: Vec<Model>,
     options: &Options,
@@ -201,7 +202,7 @@ async fn verify(targets: &mut [TargetOutcome], options: &Options, runner: &mut R
     warnings
 }
 
-/// Splits jobs by their checks until they fill the clusters. A job without checks is dropped.
+/// Splits the checks of each job until there are enough jobs for all clusters. Jobs without checks are dropped.
 fn split(mut jobs: Vec<Job<'_>>, clusters: usize) -> Vec<Job<'_>> {
     jobs.retain(|job| !job.checks.is_empty());
     let parts = clusters.div_ceil(jobs.len().max(1));
@@ -215,7 +216,7 @@ fn split(mut jobs: Vec<Job<'_>>, clusters: usize) -> Vec<Job<'_>> {
     split.collect()
 }
 
-/// Joins the results of jobs into one behavior for each target and workload.
+/// Merges the results of jobs into one behavior per target and workload.
 fn merge(jobs: &[Job<'_>], results: Vec<RunResult>) -> BTreeMap<[usize; 2], Behavior> {
     let mut behaviors: BTreeMap<[usize; 2], Behavior> = BTreeMap::new();
     for (job, result) in jobs.iter().zip(results) {

@@ -1,6 +1,6 @@
-//! Keeps text from manifests from acting on a terminal or on a CI system that reads the log.
+//! Escapes text from manifests, so that it cannot control a terminal or a CI system that reads the log.
 
-/// Returns text on one line, with control characters and the commands of CI systems made visible.
+/// Returns `text` on one line, with control characters and CI log commands escaped.
 #[must_use]
 pub fn visible(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
@@ -10,7 +10,8 @@ pub fn visible(text: &str) -> String {
             false => escaped.push(character),
         }
     }
-    // GitHub Actions obeys `::` at the start of a line, even after spaces. It and Azure Pipelines obey `##[` anywhere.
+    // GitHub Actions interprets `::` at the start of a line, even after spaces. Both GitHub Actions and Azure Pipelines
+    // interpret `##[` anywhere.
     let escaped = escaped.replace("##[", "##\\[").replace("##vso[", "##vso\\[");
     if escaped.trim_start().starts_with("::") { escaped.replacen("::", "\\::", 1) } else { escaped }
 }

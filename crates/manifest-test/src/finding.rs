@@ -1,4 +1,4 @@
-//! A finding: what is wrong, what that rests on, and what to do about it.
+//! Findings: what is wrong, the evidence for it, and the remedy.
 
 use serde::Serialize;
 use squall_referee::evidence::Breaker;
@@ -9,16 +9,16 @@ use crate::observation::Observation;
 use crate::rule::Rule;
 use crate::target::Location;
 
-/// Something that a rule has found.
+/// A problem that a rule has found.
 #[derive(Debug, Clone)]
 pub struct Finding {
     /// The rule.
     pub rule: Rule,
-    /// How much it matters.
+    /// How serious the problem is.
     pub severity: Severity,
-    /// The index of its workload; `None` if it is about a file or another object.
+    /// The index of the affected workload; `None` for a finding about a file or another object.
     pub workload: Option<usize>,
-    /// The object or container that the location is about.
+    /// The object or container at the location.
     pub object: String,
     /// The line to change.
     pub location: Location,
@@ -26,47 +26,47 @@ pub struct Finding {
     pub message: String,
     /// Further lines, such as the diagnosis of `squall why`.
     pub details: Vec<String>,
-    /// A stable word for what tells this finding from others of its rule and workload.
+    /// A stable key that distinguishes this finding from others with the same rule and workload.
     pub cause: String,
-    /// The checks that showed it; none if the manifests alone do.
+    /// The checks that exposed the problem; empty if the manifests alone show it.
     pub checks: Vec<Check>,
-    /// What it assumes about the app.
+    /// The assumption about the app that the finding depends on.
     pub assumption: Option<&'static str>,
-    /// What to do about it.
+    /// How to resolve the problem.
     pub remedy: Remedy,
-    /// Whether the user has accepted it.
+    /// Whether the user has accepted the finding.
     pub status: Status,
 }
 
-/// How much a finding matters.
+/// How serious a finding is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Severity {
-    /// It fails the test.
+    /// The finding fails the test.
     Error,
-    /// It may be intended, or depends on a number that Squall chose.
+    /// The behavior may be intended, or depends on a value that Squall chose.
     Advice,
-    /// No manifest can change it.
+    /// No manifest change can prevent the behavior.
     Note,
 }
 
 /// Whether the user has accepted a finding.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Status {
-    /// Not yet.
+    /// The finding is not accepted.
     New,
-    /// The baseline has it.
+    /// The finding is in the baseline.
     Known,
-    /// The project file ignores it, for this reason.
+    /// The project file ignores the finding, for the given reason.
     Ignored(String),
 }
 
-/// What to do about a finding.
+/// How to resolve a finding.
 #[derive(Debug, Clone)]
 pub enum Remedy {
-    /// The message says it all.
+    /// There is no remedy beyond the message.
     None,
-    /// A change that does no harm, and that a second run must verify.
+    /// A safe change, which a second run must verify.
     Fix(Fix),
     /// A choice that only the user can make. Squall never applies it.
     Decision {
@@ -82,11 +82,11 @@ pub enum Remedy {
 pub struct Fix {
     /// The changes.
     pub changes: Vec<Change>,
-    /// What the changes cost.
+    /// The downside of the changes.
     pub trade_off: Option<String>,
-    /// What must disappear.
+    /// The symptom that the fix must remove.
     pub symptom: Symptom,
-    /// What the second run showed.
+    /// The result of the second run.
     pub verification: Verification,
 }
 
@@ -109,7 +109,7 @@ pub enum Symptom {
     Shrunk,
     /// Container restarts.
     Restarts,
-    /// Working pods that a broken version replaced, beyond those that the strategy gives up.
+    /// Working pods that a broken version replaced, in excess of what the strategy allows.
     Replaced {
         /// `maxUnavailable`.
         tolerated: usize,
@@ -118,7 +118,7 @@ pub enum Symptom {
     Unreachable,
 }
 
-/// What a second run with all fixes showed about one of them.
+/// The result for one fix of a second run with all fixes applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Verification {
     /// The symptom in each check that was repeated.
@@ -132,9 +132,9 @@ pub struct Verification {
 pub struct Comparison {
     /// The check.
     pub check: Check,
-    /// The measure before.
+    /// The measurement before the fixes.
     pub before: usize,
-    /// The measure afterwards; `None` if the check did not finish.
+    /// The measurement after the fixes; `None` if the check did not finish.
     pub after: Option<usize>,
 }
 
@@ -169,7 +169,7 @@ impl Verification {
 }
 
 impl Finding {
-    /// Returns an error without a workload, checks or a remedy.
+    /// Creates an error finding without a workload, checks or a remedy.
     #[must_use]
     pub fn new(rule: Rule, object: String, location: Location, message: String) -> Self {
         Self {
@@ -188,13 +188,13 @@ impl Finding {
         }
     }
 
-    /// Makes it advice if `condition` holds.
+    /// Lowers the severity to [`Severity::Advice`] if `condition` holds.
     #[must_use]
     pub fn advice_if(self, condition: bool) -> Self {
         Self { severity: if condition { Severity::Advice } else { self.severity }, ..self }
     }
 
-    /// Sets its cause.
+    /// Sets the cause.
     #[must_use]
     pub fn caused_by(self, cause: impl Into<String>) -> Self {
         Self { cause: cause.into(), ..self }
@@ -214,7 +214,7 @@ impl Finding {
         Self { remedy: Remedy::Decision { text: text.into(), changes }, ..self }
     }
 
-    /// Returns its fix, unless it has none or is ignored.
+    /// Returns the proposed fix, unless the finding is ignored.
     #[must_use]
     pub fn fix(&self) -> Option<&Fix> {
         match &self.remedy {
@@ -223,7 +223,7 @@ impl Finding {
         }
     }
 
-    /// Whether it fails the test.
+    /// Whether the finding fails the test.
     #[must_use]
     pub fn fails(&self) -> bool {
         self.severity == Severity::Error && self.status == Status::New

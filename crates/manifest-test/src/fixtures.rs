@@ -10,7 +10,7 @@ use crate::observation::fixtures::losing;
 use crate::observation::{Behavior, Observation};
 use crate::target::{Document, Target};
 
-/// A workload that follows all advice, with its Service and its budget.
+/// A workload that follows all recommendations, with its Service and PodDisruptionBudget.
 pub const GOOD: &str = "\
 apiVersion: apps/v1
 kind: Deployment
@@ -79,7 +79,7 @@ pub fn yaml(text: &str) -> Value {
     manifest::parse(text).unwrap()
 }
 
-/// Returns a behavior for each workload in which every check that applies shows every symptom that it can.
+/// Returns a behavior for each workload in which every applicable check shows every possible symptom.
 pub fn worst_behaviors(model: &Model) -> Vec<Behavior> {
     let worst = |check: Check| {
         let breakers = [Breaker::Gap, Breaker::EarlyEnd, Breaker::EarlyStart];

@@ -40,7 +40,7 @@ pub use engine::{Options, Outcome, test};
 pub use repository::Repository;
 pub use runner::{Progress, journal};
 
-/// What is assumed about every simulated app, unless its facts say otherwise.
+/// The assumptions about every simulated app, unless the project file states other facts.
 pub const ASSUMPTIONS: [&str; 6] = [
     "an app listens wherever its Services and probes point, and keeps running",
     "an app listens one second after it starts (a new version without a readiness probe: three), and responds at once",

@@ -1,4 +1,4 @@
-//! Reads from the record of a run what happened to each workload in each check.
+//! Extracts each workload's behavior in each check from the record of a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -15,10 +15,10 @@ use crate::model::{Model, Workload};
 use crate::plan::{Plan, Window, WorkloadArm, ZONES, has_impossible_request, node_name};
 use crate::timeline::{PodState, Timeline};
 
-/// What some runs have shown about one workload.
+/// The observed behavior of one workload, across one or more runs.
 #[derive(Debug, Clone, Default)]
 pub struct Behavior {
-    /// Why no check could begin.
+    /// Why the workload never reached its first check.
     pub start_failure: Option<StartFailure>,
     /// What happened in each check.
     pub observations: BTreeMap<Check, Observation>,
@@ -29,9 +29,9 @@ pub struct Behavior {
 /// Why a workload never reached its first check.
 #[derive(Debug, Clone)]
 pub enum StartFailure {
-    /// Its pods did not become ready.
+    /// The pods did not become ready.
     NotReady(Obstacle),
-    /// Its real program is ready but its Service does not respond.
+    /// The real program is ready, but its Service does not respond.
     NoResponse(String),
 }
 
@@ -40,21 +40,21 @@ pub enum StartFailure {
 pub struct Observation {
     /// The number of requests.
     pub requests: usize,
-    /// The causes of the failed ones, the most frequent first.
+    /// The causes of failed requests, most frequent first.
     pub causes: Vec<Cause>,
     /// What kept a step from finishing.
     pub stall: Option<Obstacle>,
-    /// Whether a drain of one node gave up on evicting one of its pods.
+    /// Whether a single-node drain timed out while evicting one of the workload's pods.
     pub eviction_refused: bool,
-    /// Whether its Deployment reported `ProgressDeadlineExceeded`.
+    /// Whether the Deployment reported `ProgressDeadlineExceeded`.
     pub deadline_exceeded: bool,
-    /// Whether it had several pods, all on one node or all in the zone that failed.
+    /// Whether the workload had several pods, all on one node or all in the zone that failed.
     pub is_concentrated: bool,
-    /// The number of its ready pods at the start.
+    /// The number of ready pods at the start of the check.
     pub pods: usize,
-    /// The smallest number of those same pods that were ready afterwards.
+    /// The minimum number of those original pods that were ready during the check.
     pub surviving_pods: usize,
-    /// By how many pods it ended below its peak.
+    /// The peak number of ready pods minus the final number.
     pub shrunk: usize,
     /// The number of container restarts.
     pub restarts: usize,
@@ -62,22 +62,22 @@ pub struct Observation {
     pub evidence: Evidence,
 }
 
-/// What broke some requests.
+/// A cause of failed requests.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Cause {
     /// The kind of cause.
     pub breaker: Breaker,
-    /// The number of requests.
+    /// The number of failed requests.
     pub lost: usize,
-    /// A description of what broke the first of them.
+    /// A description of what caused the first failure.
     pub first: String,
-    /// The error that its client saw.
+    /// The error that the client saw for the first failure.
     pub error: String,
-    /// When that was in the run.
+    /// The time of the first failure, from the start of the run.
     #[serde(with = "squall_api::duration")]
     pub at: Duration,
-    /// The last log lines of the pod that lost it, if that runs a real program.
+    /// The last log lines of the pod that failed the first request, if the pod runs a real program.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub log: Vec<String>,
 }
@@ -86,19 +86,19 @@ pub struct Cause {
 #[derive(Debug, Clone, Default, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Evidence {
-    /// The number of the run, from 1 on.
+    /// The number of the run, starting at 1.
     pub run: usize,
     /// The first and the last revision of the store.
     pub revisions: [u64; 2],
-    /// The start, since the start of the run.
+    /// The start time, from the start of the run.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The end.
+    /// The end time, from the start of the run.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
 }
 
-/// What one run has shown.
+/// The result of one run.
 #[derive(Debug, Default)]
 pub struct RunResult {
     /// The behavior of each observed workload, by index.
@@ -121,7 +121,7 @@ impl Observation {
     }
 }
 
-/// Reads the record of the run with a number.
+/// Extracts the result from the record of run number `run`.
 #[must_use]
 pub fn read(model: &Model, plan: &Plan, record: &Record, run: usize) -> RunResult {
     let doubts = record.verdict.reasons.iter().filter(|reason| reason.outcome == Outcome::Inconclusive);
@@ -162,7 +162,7 @@ fn start_failure(workload: &Workload, marks: &WorkloadArm, arm: &ArmRecord) -> O
 }
 
 impl StartFailure {
-    /// Whether the test cluster has no node for pods that a larger cluster may have one for.
+    /// Whether the pods are unschedulable only because the test cluster is too small.
     #[must_use]
     pub fn is_lab_limit(&self, workload: &Workload) -> bool {
         let is_unschedulable =
@@ -195,7 +195,7 @@ struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    /// Returns what happened in a check; `None` if the arm did not get to its end.
+    /// Returns the observation for a check; `None` if the arm stopped before the end of the check.
     fn observe(&self, window: Window) -> Option<Observation> {
         let steps = self.arm.steps.get(window.start..=window.end)?;
         let span = steps.first()?.to..steps.last()?.to;
@@ -277,7 +277,7 @@ pub mod fixtures {
 
     use super::*;
 
-    /// Returns an observation of 1,000 requests, of which some failed.
+    /// Returns an observation of 1,000 requests, of which `lost` failed.
     pub fn losing(breaker: Breaker, lost: usize) -> Observation {
         let cause =
             Cause { breaker, lost, first: String::new(), error: String::new(), at: Duration::ZERO, log: Vec::new() };

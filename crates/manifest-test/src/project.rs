@@ -23,13 +23,13 @@ pub const FILE_NAME: &str = "squall.yaml";
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Project {
-    /// The directory of the file, relative to the working directory. All paths in the file begin there.
+    /// The directory of the file, relative to the working directory. All paths in the file are relative to it.
     #[serde(skip)]
     pub directory: PathBuf,
-    /// What to test when no path is named.
+    /// What to test when no path is given.
     #[serde(default, deserialize_with = "or_default")]
     targets: Vec<TargetEntry>,
-    /// What to leave out, in the syntax of `.gitignore`.
+    /// The paths to exclude, in `.gitignore` syntax.
     #[serde(default, deserialize_with = "or_default")]
     exclude: Vec<String>,
     /// The Kubernetes version of the user's cluster.
@@ -43,12 +43,12 @@ pub struct Project {
     pub ignore: Vec<Ignore>,
 }
 
-/// A path with the settings for rendering what is in it.
+/// A path, with the settings for rendering its contents.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct TargetEntry {
     path: PathBuf,
-    /// Tells several entries for one path apart.
+    /// Distinguishes several entries for one path.
     name: Option<String>,
     namespace: Option<String>,
     release: Option<String>,
@@ -66,11 +66,11 @@ struct TargetEntry {
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ignore {
-    /// Their rule.
+    /// The rule of the findings.
     pub rule: Rule,
-    /// The name or `namespace/name` of their workload; without one, any.
+    /// The name or `namespace/name` of the workload; `None` matches any workload.
     pub workload: Option<String>,
-    /// Why they are acceptable.
+    /// Why the findings are acceptable.
     #[serde(deserialize_with = "read_reason")]
     pub reason: String,
 }
@@ -113,7 +113,7 @@ impl Project {
         Ok(None)
     }
 
-    /// Parses a project file. Returns `None` for a manifest or a scenario that happens to have its name.
+    /// Parses a project file. Returns `None` for a manifest or a scenario that happens to be named `squall.yaml`.
     fn parse(text: &str, name: &str) -> anyhow::Result<Option<Self>> {
         let documents = manifest::documents(text);
         match documents.as_ref().map(|documents| documents.first()) {
@@ -151,7 +151,7 @@ impl Project {
         let mut all = Discovery::default();
         for (request, name) in requests {
             let mut found = discover(&request).await?;
-            // What has an entry of its own is tested with the settings of that entry.
+            // A path that has its own entry is tested only with that entry's settings.
             let own: Vec<String> = request.paths.iter().map(|path| key(path)).collect();
             let is_configured_below = |path: &str| {
                 let path = repository.relative(path);
@@ -213,7 +213,7 @@ impl Project {
     }
 }
 
-/// Returns a new project file that repeats a request, with an entry for each chart that it found.
+/// Returns the text of a new project file that is equivalent to `request`, with an entry for each chart in `targets`.
 #[must_use]
 pub fn template(request: &Request, targets: &[Target]) -> String {
     let list =
@@ -265,7 +265,7 @@ ignore:
 "
 }
 
-/// Reads a key without a value as empty.
+/// Deserializes a key without a value as the default.
 fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<T, D::Error> {
     Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }

@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path, PathBuf};
 
-/// The repository around a working directory.
+/// The repository that contains a working directory.
 #[derive(Debug, Clone, Default)]
 pub struct Repository {
     root: PathBuf,

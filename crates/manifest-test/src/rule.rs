@@ -17,19 +17,19 @@ macro_rules! rules {
             /// Every rule.
             pub const ALL: &[Self] = &[$(Self::$variant),*];
 
-            /// Returns its identifier in reports, baselines and project files.
+            /// Returns the identifier of the rule in reports, baselines and project files.
             #[must_use]
             pub const fn id(self) -> &'static str {
                 match self { $(Self::$variant => $id),* }
             }
 
-            /// Returns the problem that it finds.
+            /// Returns the problem that the rule finds.
             #[must_use]
             pub const fn problem(self) -> &'static str {
                 match self { $(Self::$variant => $problem),* }
             }
 
-            /// Returns what to do about the problem, in general.
+            /// Returns the general remedy for the problem.
             #[must_use]
             pub const fn remedy(self) -> &'static str {
                 match self { $(Self::$variant => $remedy),* }

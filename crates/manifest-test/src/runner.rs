@@ -1,4 +1,4 @@
-//! Runs plans on clusters, several side by side. This is the only module that starts anything.
+//! Runs plans on several clusters in parallel. This is the only module that starts clusters.
 
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -14,18 +14,18 @@ use crate::model::{Model, ProgramPolicy};
 use crate::observation::{self, Observation, RunResult};
 use crate::plan::{Batch, Plan, Variant, real_time};
 
-/// The free space that a run needs at its start, and below which its files may be incomplete at its end.
+/// The free disk space required before a run, and the free space below which a finished run's files may be incomplete.
 const SPACE_TO_START: u64 = 32 << 20;
 const SPACE_TO_FINISH: u64 = 1 << 20;
 
-/// Something to report while a test runs.
+/// A progress event of a running test.
 #[derive(Debug)]
 pub enum Progress<'a> {
     /// The Service of a workload responds.
     Serving {
         /// The title of the workload.
         workload: &'a str,
-        /// How long after the deployment that is, on a real cluster.
+        /// The time since the deployment, in real cluster time.
         after: Duration,
     },
     /// A check has finished for a workload.
@@ -37,7 +37,7 @@ pub enum Progress<'a> {
         /// What happened.
         observation: &'a Observation,
     },
-    /// Checks are repeated with this many fixes.
+    /// Verification of this many fixes has started.
     Verifying(usize),
 }
 
@@ -56,7 +56,7 @@ pub struct Job<'a> {
 
 /// Runs jobs, and numbers the runs of a whole test.
 pub struct Runner<'a> {
-    /// The number of clusters side by side.
+    /// The number of clusters to run in parallel.
     pub clusters: usize,
     /// The directory for the files of the runs.
     pub directory: &'a Path,
@@ -105,7 +105,7 @@ impl Runner<'_> {
         ensure_space(self.directory, SPACE_TO_START)?;
         plan.scenario.folder = run_directory(self.directory, number);
         let record = self.record(&plan, if announces { progress } else { |_| {} }).await;
-        // A full disk explains whatever else went wrong.
+        // Check the disk first: a full disk explains any other failure.
         ensure_space(self.directory, SPACE_TO_FINISH)?;
         let record = record?;
         let result = observation::read(job.model, &plan, &record, number);
@@ -168,7 +168,7 @@ impl Plan {
 fn ensure_space(directory: &Path, needed: u64) -> anyhow::Result<()> {
     let usage =
         rustix::fs::statvfs(directory).with_context(|| format!("reading the free space of {}", directory.display()))?;
-    // Some file systems have no size.
+    // Some file systems report no size.
     let has_space = usage.f_blocks == 0 || usage.f_bavail.saturating_mul(usage.f_frsize) >= needed;
     ensure!(
         has_space,

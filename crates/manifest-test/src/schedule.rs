@@ -1,4 +1,4 @@
-//! Distributes checks among clusters, so that those that run side by side finish at about the same time.
+//! Distributes checks across clusters so that the clusters finish at about the same time.
 
 use crate::check::Check;
 

@@ -104,7 +104,7 @@ impl Document {
 pub struct Location {
     /// The path, relative to the working directory unless the user gave an absolute one.
     pub file: String,
-    /// The line, from 1 on.
+    /// The line number, starting at 1.
     pub line: u64,
 }
 

@@ -12,11 +12,11 @@ use crate::plan::WORKLOAD_ANNOTATION;
 /// The pods of a workload over time.
 #[derive(Default)]
 pub struct Timeline {
-    /// The pods that are not terminating, by name, from each moment on.
+    /// Each change of the non-terminating pods: its time, and the pods by name.
     pub states: Vec<(Duration, BTreeMap<String, PodState>)>,
-    /// When its Deployment reported `ProgressDeadlineExceeded`.
+    /// The times at which the Deployment reported `ProgressDeadlineExceeded`.
     pub deadlines: Vec<Duration>,
-    /// When one of its containers was restarted.
+    /// The times at which a container was restarted.
     pub restarts: Vec<Duration>,
 }
 

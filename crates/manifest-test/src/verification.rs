@@ -12,7 +12,7 @@ use crate::target::Target;
 
 /// The number of checks that are repeated for one fix.
 const CHECKS_PER_FIX: usize = 2;
-/// By how many requests two runs of the same check may differ by chance, in addition to a half of the first run's losses.
+/// The number of additional lost requests that counts as noise, on top of half the first run's losses.
 const LOSS_TOLERANCE: usize = 5;
 
 /// Returns a target with some fixes applied.
@@ -27,7 +27,7 @@ pub fn deciding_checks(finding: &Finding, fixed: &Model, workload: &Workload, se
     if finding.checks.is_empty() {
         return selected.iter().copied().find(|check| check.applies(fixed, workload)).into_iter().collect();
     }
-    // Where a node dies, chance decides which pods are hit.
+    // When a node fails, which pods are hit is random.
     let is_repeatable = |check: &Check| !matches!(check, Check::NodeDies | Check::Zone);
     let repeatable: Vec<Check> = finding.checks.iter().copied().filter(is_repeatable).collect();
     let checks = if repeatable.is_empty() { &finding.checks } else { &repeatable };

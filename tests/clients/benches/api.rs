@@ -6,7 +6,7 @@
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,
-    reason = "a benchmark ends where it fails, and prints its figures"
+    reason = "a benchmark panics on failure and prints its results"
 )]
 
 use std::time::{Duration, Instant};
@@ -47,7 +47,7 @@ async fn measure() {
     fan_out(&lab, &rest).await;
 }
 
-/// Returns a pod much like a Deployment's, which no scheduler handles.
+/// Returns a pod similar to one created by a Deployment. No scheduler handles the pod.
 fn pod(name: &str, few: bool) -> serde_json::Value {
     json!({
         "apiVersion": "v1", "kind": "Pod",
@@ -119,7 +119,7 @@ async fn create(lab: &Lab, rest: &kube::Client) {
     println!("memory of each apiserver for {PODS} pods: {} MiB", grown.join(", "));
 }
 
-/// Returns how many operations per second many clients complete.
+/// Returns the throughput of [`CONCURRENT`] clients, in operations per second.
 async fn rate<F: Future<Output = ()>>(count: usize, work: impl FnMut(usize) -> F) -> f64 {
     let began = Instant::now();
     stream::iter((0..count).map(work)).buffer_unordered(CONCURRENT).for_each(|()| async {}).await;

@@ -1,12 +1,12 @@
-//! Measures 100,000 objects of kinds that are kept for controllers of others, beside as many config maps of the same size,
-//! each in a cluster of its own: the memory of each apiserver, and the cost of a write.
+//! Measures apiserver memory and write latency for 100,000 objects of schema-defined kinds, compared with ConfigMaps of
+//! the same number and size. Each kind gets its own cluster.
 //!
 //! `cargo build --release --workspace && cargo bench --workspace --bench kept`
 
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,
-    reason = "a benchmark ends where it fails, and prints its figures"
+    reason = "a benchmark panics on failure and prints its results"
 )]
 
 use std::time::Instant;
@@ -17,7 +17,7 @@ use squall_client_tests::load::{Rest, map, median, memory, parts};
 use squall_tests::Lab;
 
 const COUNT: usize = 100_000;
-/// Writes by one client.
+/// The number of sequential writes by a single client.
 const SINGLE: usize = 500;
 
 fn main() {
@@ -30,7 +30,7 @@ fn main() {
     });
 }
 
-/// Gives an object annotations that make it as long as a config map.
+/// Pads an object with annotations to the size of the reference ConfigMap.
 fn filled(mut object: Value, name: &str) -> Value {
     let mut notes = parts();
     notes["part-0"] = "".into();

@@ -1,12 +1,12 @@
-//! Measures 1,000 custom kinds with 50,000 objects: discovery, lists, a watch, memory; and a write beside one of a built-in
-//! kind. Absolute figures depend on the machine; compare the two columns.
+//! Measures discovery, lists, watches and memory with 1,000 custom kinds and 50,000 objects, and compares writes with
+//! those of a built-in kind. Absolute figures depend on the machine; compare the two columns.
 //!
 //! `cargo build --release --workspace && cargo bench --workspace --bench kinds`
 
 #![expect(
     clippy::unwrap_used,
     clippy::print_stdout,
-    reason = "a benchmark ends where it fails, and prints its figures"
+    reason = "a benchmark panics on failure and prints its results"
 )]
 
 use std::time::{Duration, Instant};
@@ -23,7 +23,7 @@ use squall_client_tests::client_of;
 use squall_client_tests::load::{CONCURRENT, Rest, map, median, memory, parts};
 
 const KINDS: usize = 1_000;
-/// Objects of the first kind. The others have the rest.
+/// The number of extra objects of the first kind.
 const IN_FIRST: usize = 10_000;
 const IN_EACH: usize = 40;
 const ROUNDS: usize = 15;
@@ -44,7 +44,7 @@ async fn measure() {
     wait_for("the kinds to be served", || async {
         let (paths, _) = rest.get("/apis/example.com/v1").await;
         let found = serde_json::from_slice::<Value>(&paths).unwrap()["resources"].as_array().map_or(0, Vec::len);
-        // Each has a status, which is listed on its own.
+        // Discovery lists each kind twice: the resource and its status subresource.
         if found == 2 * KINDS { Ok(()) } else { Err(found) }
     })
     .await
@@ -97,11 +97,11 @@ fn line(what: &str, custom: f64, built_in: f64, unit: &str) {
     );
 }
 
-/// Compares custom kinds with config maps.
+/// Compares custom kinds with ConfigMaps.
 struct Compared<'a>(&'a Rest);
 
 impl Compared<'_> {
-    /// Creates objects of a custom kind and config maps of the same size, in turn.
+    /// Alternately creates custom objects and ConfigMaps of the same size.
     async fn compare_writes(&self) {
         println!("{:<44} {:>14} {:>14} {:>8}", "", "custom", "config map", "ratio");
         let (mut custom, mut built_in) = (Vec::new(), Vec::new());
@@ -151,10 +151,10 @@ impl Compared<'_> {
             built_in.push(Duration::from_secs_f64(self.0.get(MAPS).await.1 / 1e3));
         }
         line(&format!("a list of {IN_FIRST} objects"), median(custom), median(built_in), "ms");
-        line("a write, until a watch has it", self.told(true).await, self.told(false).await, "ms");
+        line("write to watch event", self.told(true).await, self.told(false).await, "ms");
     }
 
-    /// Returns the median time from a write until a watch has it, in milliseconds.
+    /// Returns the median time from a write to its watch event, in milliseconds.
     async fn told(&self, custom: bool) -> f64 {
         let path = if custom { objects_of(3) } else { MAPS.to_owned() };
         let watch = Request::get(format!("{path}?watch=true&labelSelector=told")).body(Body::empty()).unwrap();

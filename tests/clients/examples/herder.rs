@@ -1,7 +1,7 @@
-//! An operator, written with `kube`, that makes the classic mistake which its argument names, or none. `squall explore` has to
-//! find each (`tests/explore.rs`).
+//! A `kube` operator that has the classic bug named by its argument, or no bug. `squall explore` must find each bug
+//! (`tests/explore.rs`).
 //!
-//! A Herd has one key, as many members as its size, and a migration for each version that it has had. All are config maps.
+//! A Herd owns one key, `size` members, and one migration for each version it has had. All of these are ConfigMaps.
 
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -17,7 +17,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-/// What users want.
+/// The desired state.
 #[derive(CustomResource, Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[kube(group = "example.com", version = "v1", kind = "Herd", namespaced, status = "HerdStatus")]
 struct HerdSpec {
@@ -25,7 +25,7 @@ struct HerdSpec {
     version: usize,
 }
 
-/// What has been done.
+/// The observed state.
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 struct HerdStatus {
@@ -41,7 +41,7 @@ struct Herder {
 }
 
 impl Herder {
-    /// Creates a child. With a number it has a name of its own, so that it is created only once.
+    /// Creates a child object. With a `number`, the name is deterministic, so creation is idempotent.
     async fn child(&self, herd: &Herd, part: &str, number: Option<usize>) -> kube::Result<String> {
         let beginning = format!("{}-{part}-", herd.name_any());
         let name = number.map(|number| format!("{beginning}{number}"));
@@ -66,17 +66,17 @@ impl Herder {
     async fn reconcile(&self, name: &str) -> kube::Result<Action> {
         let Some(herd) = self.herds.get_opt(name).await? else { return Ok(Action::await_change()) };
         let status = herd.status.clone().unwrap_or_default();
-        // Whoever creates first and records afterwards forgets, if anything comes between.
+        // With a generated name, a crash between creating the key and recording it leads to a second key.
         if status.key.is_empty() {
             let key = self.child(&herd, "key", (self.mistake != "records-late").then_some(0)).await?;
             self.record(&herd, json!({"key": key})).await?;
         }
-        // A cache may not show what was created a moment ago.
+        // The cache may not yet contain recently created objects.
         let is_member = |map: &&Arc<ConfigMap>| map.labels().get("part").is_some_and(|part| part == "member");
         for number in self.cache.state().iter().filter(is_member).count()..herd.spec.size {
             self.child(&herd, "member", (self.mistake != "trusts-cache").then_some(number)).await?;
         }
-        // Nobody sees every version.
+        // A controller can miss intermediate versions.
         if herd.spec.version > status.version {
             let first = if self.mistake == "sees-all" { herd.spec.version } else { status.version + 1 };
             for version in first..=herd.spec.version {
@@ -84,7 +84,7 @@ impl Herder {
             }
             self.record(&herd, json!({"version": herd.spec.version})).await?;
         }
-        // Each change of the status calls for the next.
+        // Each status change triggers another reconcile.
         if self.mistake == "notes-the-time" {
             self.record(&herd, json!({"at": format!("{:?}", SystemTime::now())})).await?;
         }
@@ -103,7 +103,7 @@ async fn main() -> kube::Result<()> {
     cache.wait_until_ready().await.ok();
     let herder = Herder { mistake: std::env::args().nth(1).unwrap_or_default(), herds: herds.clone(), maps, cache };
     let reconcile = |herd: Arc<Herd>, herder: Arc<Herder>| async move {
-        // It takes its time, as one that talks to other systems does. That hides the stale cache on a good day.
+        // Simulates calls to external systems. The delay hides the stale cache unless a fault is injected.
         tokio::time::sleep(Duration::from_millis(if herder.mistake == "trusts-cache" { 200 } else { 0 })).await;
         herder.reconcile(&herd.name_any()).await
     };

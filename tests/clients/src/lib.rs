@@ -1,7 +1,7 @@
-//! Shared code of the tests with `kube`, an external client. This is a separate crate because `kube` enables features
-//! of crates that the programs use, and the programs must be tested as they are built.
+//! Shared code of the tests that use `kube`, a third-party client. This is a separate crate because `kube` enables
+//! extra features in Squall's dependencies, and the binaries must be tested with the features they ship with.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 pub mod load;
 
@@ -9,7 +9,7 @@ use kube::config::{KubeConfigOptions, Kubeconfig};
 use kube::{Client, Config};
 use squall_tests::Lab;
 
-/// Returns a client of one member; `kube` supports only one address.
+/// Returns a client of the apiserver with the given index; `kube` supports only one address.
 pub async fn client_of(lab: &Lab, index: usize) -> Client {
     let kubeconfig = Kubeconfig::read_from(lab.cluster.kubeconfig()).unwrap();
     let mut config = Config::from_custom_kubeconfig(kubeconfig, &KubeConfigOptions::default()).await.unwrap();

@@ -1,4 +1,4 @@
-//! The common parts of the benchmarks of objects: a client in JSON, objects of a size, and figures.
+//! Shared code of the object benchmarks: a JSON client, fixed-size objects and statistics.
 
 use std::time::{Duration, Instant};
 
@@ -23,26 +23,26 @@ pub fn memory(lab: &Lab) -> [f64; 3] {
     })
 }
 
-/// Returns twenty texts, of 2 KiB together.
+/// Returns a map of twenty strings, about 2 KiB in total.
 #[must_use]
 pub fn parts() -> Value {
     (0..20).map(|number| (format!("part-{number}"), "x".repeat(90).into())).collect::<serde_json::Map<_, _>>().into()
 }
 
-/// Returns a config map of 2 KiB.
+/// Returns a ConfigMap of about 2 KiB.
 #[must_use]
 pub fn map(name: &str) -> Value {
     json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": name}, "data": parts()})
 }
 
-/// Returns the median of times, in milliseconds.
+/// Returns the median duration, in milliseconds.
 #[must_use]
 pub fn median(mut times: Vec<Duration>) -> f64 {
     times.sort();
     times[times.len() / 2].as_secs_f64() * 1e3
 }
 
-/// An apiserver over REST, in JSON.
+/// A JSON client for the REST API.
 pub struct Rest(pub Client);
 
 impl Rest {

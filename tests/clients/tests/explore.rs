@@ -1,7 +1,7 @@
-//! `squall explore` on an operator that makes one classic mistake at a time (`examples/herder.rs`), and faults at the API in a
-//! scenario.
+//! Tests `squall explore` on an operator with one classic bug at a time (`examples/herder.rs`), and API faults in
+//! scenarios.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::path::PathBuf;
 
@@ -34,7 +34,7 @@ steps:
 quiet: 600ms
 patience: 5s
 "#;
-/// A plan for each mistake that only a fault shows.
+/// The bugs that only a fault exposes, each with its fault plan and the rule that it violates.
 const PLANS: [(&str, &str, &str); 4] = [
     ("records-late", "1 crash-after POST configmaps one-key-* #1", "second-child"),
     ("records-late", "1 lose-answer POST configmaps one-key-* #1", "second-child"),
@@ -42,10 +42,10 @@ const PLANS: [(&str, &str, &str); 4] = [
     ("sees-all", "2 miss EVENT herds one #1", "same-end"),
 ];
 
-/// Each exploration has several clusters already.
+/// Runs the tests one at a time, because each exploration starts several clusters.
 static ALONE: Mutex<()> = Mutex::const_new(());
 
-/// A project with the operator, its definition and a sample.
+/// A project directory with the operator, its CRD and a sample object.
 struct Project {
     ctl: Ctl,
     folder: PathBuf,
@@ -68,7 +68,7 @@ impl Project {
         std::fs::write(self.folder.join(name), text).unwrap();
     }
 
-    /// Returns the exit code and the report.
+    /// Runs `explore` and returns the exit code and the JSON report.
     async fn explore(&self, words: &[&str]) -> (i32, Value) {
         let mut command = tokio::process::Command::new(self.ctl.program());
         let output =

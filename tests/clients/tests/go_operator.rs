@@ -1,5 +1,5 @@
-//! Tests an operator in Go, written with controller-runtime (`tests/go`), with the rights of its manifest alone and through
-//! the death of the leader, and under `squall explore`. A machine without Go skips it, unless `CI` is set.
+//! Tests a controller-runtime operator (`tests/go`) with only the RBAC rights of its manifest, across a Raft leader
+//! crash, and under `squall explore`. Skipped if Go is not installed, unless `CI` is set.
 
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test ends where it fails, and says what it skips")]
 
@@ -14,7 +14,7 @@ use squall_tests::{Ctl, Lab, Rest, wait_for};
 const SITES: &str = "/apis/go.example.com/v1/namespaces/default/websites";
 const DEPLOYMENT: &str = "/apis/apps/v1/namespaces/default/deployments/shop";
 
-/// The operator, unless Go is missing.
+/// The path of the operator binary, or `None` if Go is not installed.
 static BUILT: LazyLock<Option<PathBuf>> = LazyLock::new(built);
 
 fn built() -> Option<PathBuf> {
@@ -25,7 +25,7 @@ fn built() -> Option<PathBuf> {
     }
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../go");
     let program = Path::new(env!("CARGO_TARGET_TMPDIR")).join("go-operator");
-    // Its libraries take far longer to optimise than it runs.
+    // Disable optimizations: optimizing the dependencies takes far longer than the test runs.
     let quickly = ["build", "-gcflags=all=-N -l -dwarf=false", "-ldflags=-s -w", "-o"];
     let built = Command::new("go")
         .envs([("CGO_ENABLED", "0"), ("GOGC", "400")])
@@ -45,7 +45,7 @@ struct Operator {
 }
 
 impl Operator {
-    /// Starts the operator by the token of its own account, as a client of one member.
+    /// Starts the operator with its service account token, connected to one apiserver.
     async fn start(program: &Path, lab: &Lab, ctl: &Ctl, member: usize) -> Self {
         let folder = lab.cluster.folder().parent().unwrap();
         let text = ctl.succeed("create token go-operator -o kubeconfig").await.unwrap().stdout;
@@ -64,9 +64,9 @@ impl Operator {
         Self { process, log }
     }
 
-    /// Waits until the Deployment and the status say this number of replicas.
+    /// Waits until the Deployment has this number of replicas and the Website's status is up to date.
     async fn serves(&self, rest: &Rest, replicas: u64) {
-        let reached = wait_for("the operator to do its work", || async {
+        let reached = wait_for("the operator to reconcile", || async {
             let deployment = rest.send("GET", DEPLOYMENT, "", &Value::Null).await.map_err(|error| error.to_string())?.1;
             let site = rest.send("GET", &format!("{SITES}/shop"), "", &Value::Null).await;
             let site = site.map_err(|error| error.to_string())?.1;
@@ -121,7 +121,7 @@ async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_t
     operator.serves(&rest, 3).await;
 
     assert_eq!(rest.send("DELETE", &format!("{SITES}/shop"), "application/json", &Value::Null).await.unwrap().0, 200);
-    let gone = wait_for("the website and its Deployment to go", || async {
+    let gone = wait_for("the website and its Deployment to be deleted", || async {
         let site = rest.send("GET", &format!("{SITES}/shop"), "", &Value::Null).await.map(|answer| answer.0);
         let deployment = rest.send("GET", DEPLOYMENT, "", &Value::Null).await.map(|answer| answer.0);
         match (site, deployment) {
@@ -130,7 +130,7 @@ async fn an_operator_in_go_reconciles_with_its_own_rights_through_the_death_of_t
         }
     });
     gone.await.unwrap();
-    assert!(operator.process.try_wait().unwrap().is_none(), "it still runs: {}", operator.said());
+    assert!(operator.process.try_wait().unwrap().is_none(), "the operator exited: {}", operator.said());
 }
 
 #[tokio::test]

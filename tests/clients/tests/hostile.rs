@@ -1,6 +1,6 @@
-//! Tests that an apiserver survives any input, stays within its limits, and reports clearly what it refuses.
+//! Tests that an apiserver survives any input, stays within its limits, and rejects bad requests with clear errors.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::sync::Arc;
 
@@ -24,7 +24,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
 
 use squall_client_tests::client_of;
 
-/// The path of the config maps in the namespace `default`.
+/// The path of the ConfigMaps in the namespace `default`.
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
 fn address(lab: &Lab) -> String {
@@ -61,13 +61,13 @@ fn memory(lab: &Lab) -> (u64, u64) {
     (value("VmRSS:"), value("VmHWM:"))
 }
 
-/// Checks that the process is still the same and serves requests.
+/// Asserts that the apiserver has not restarted and still serves requests.
 async fn serves(lab: &Lab, pid: i32) {
     lab.list(Kind::ConfigMap).await.unwrap();
     assert_eq!(pid_of(lab), pid);
 }
 
-/// Sends bytes as the body of a POST; returns the status code and the message of the answer.
+/// Sends a POST with a raw body. Returns the status code and the message of the response.
 async fn post(client: &kube::Client, content_type: &str, bytes: Vec<u8>) -> (u16, String) {
     let request = Request::post(MAPS).header("content-type", content_type).body(Body::from(bytes)).unwrap();
     let response = client.send(request).await.unwrap();
@@ -89,7 +89,7 @@ async fn bodies_that_are_too_much_are_refused() {
     let json = "application/json";
     let labels: serde_json::Map<String, Value> = (0..60_000).map(|n| (format!("bad label {n}"), json!("x"))).collect();
     let labelled = json!({"kind": "ConfigMap", "apiVersion": "v1", "metadata": {"name": "x", "labels": labels}});
-    // Each line is nine times as large as the one before.
+    // A "billion laughs" document: each line expands to nine times the size of the previous line.
     let laughs: String =
         (1..12).map(|n| format!("a{n}: &a{n} [{}]\n", vec![format!("*a{}", n - 1); 9].join(","))).collect();
     let laughs = format!("a0: &a0 [x]\n{laughs}");
@@ -124,7 +124,7 @@ async fn connections_that_lead_nowhere_keep_nobody_waiting() {
     let mut held = Vec::new();
     for number in 0..300 {
         let mut raw = TcpStream::connect(address(&lab)).await.unwrap();
-        // A truncated TLS greeting, plain text instead of TLS, or nothing.
+        // A truncated TLS ClientHello, plain text instead of TLS, or nothing.
         let beginning: &[u8] =
             [&b"\x16\x03\x01\x02\x00\x01\x00\x01\xfc\x03\x03"[..], b"GET / HTTP/1.1\r\n\r\n", b""][number % 3];
         raw.write_all(beginning).await.unwrap();
@@ -133,7 +133,7 @@ async fn connections_that_lead_nowhere_keep_nobody_waiting() {
     let mut slow = Vec::new();
     for number in 0..60 {
         let mut stream = connect(&lab).await;
-        // Half a request, half a preface, or half a body.
+        // An incomplete request head, HTTP/2 preface or request body.
         let beginning: &[u8] = [
             &b"GET /api/v1/pods HTTP/1.1\r\nHost: x\r\nX-Slow: "[..],
             b"PRI * HTTP/2.0\r\n",
@@ -162,7 +162,7 @@ async fn connections_that_lead_nowhere_keep_nobody_waiting() {
 async fn ten_thousand_idle_watches_are_served() {
     const CLIENTS: usize = 10;
     const WATCHES: usize = 1_000;
-    /// The maximum cost of an idle watch with its stream, in a debug build.
+    /// The maximum memory per idle watch, including its stream, in a debug build.
     const KIB_EACH: u64 = 40;
     let lab = Lab::of(1, 1, 0).await.unwrap();
     let (before, _) = memory(&lab);
@@ -248,8 +248,8 @@ async fn a_list_of_fifty_thousand_objects_is_never_in_memory_as_a_whole() {
         }
     }
     let (_, after) = memory(&lab);
-    // All lists together may use less memory at a time than one whole list.
+    // The concurrent lists together must use less memory than one fully buffered list.
     let grown = after - before;
-    assert!(grown < (OBJECTS * 1_000 / 1_024) as u64, "grown by {grown} KiB");
+    assert!(grown < (OBJECTS * 1_000 / 1_024) as u64, "memory grew by {grown} KiB");
     assert_eq!(lab.list(Kind::ConfigMap).await.unwrap().len(), OBJECTS + 1);
 }

@@ -1,6 +1,6 @@
-//! Tests `kube`, the Rust client for controller authors: it works as it does against Kubernetes.
+//! Tests that `kube`, the Rust client library for controllers, works as it does against Kubernetes.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -72,7 +72,7 @@ async fn every_verb_of_kube_works() {
     let applied =
         json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "map-0"}, "data": {"value": "third"}});
     let error = maps.patch("map-0", &PatchParams::apply("kube"), &Patch::Apply(&applied)).await.unwrap_err();
-    assert!(matches!(error, kube::Error::Api(status) if status.is_conflict()), "someone else owns the value");
+    assert!(matches!(error, kube::Error::Api(status) if status.is_conflict()), "another field manager owns the value");
     let forced = maps.patch("map-0", &PatchParams::apply("kube").force(), &Patch::Apply(&applied)).await.unwrap();
     assert_eq!(value(&forced), "third");
 
@@ -128,7 +128,7 @@ async fn scale_and_status_of_a_deployment_work() {
     assert_eq!(deployments.get_scale("kubia").await.unwrap().spec.unwrap().replicas, Some(1));
 }
 
-/// Annotates each config map with the value that it saw.
+/// Annotates each ConfigMap with the value that the controller observed.
 async fn reconcile(map: std::sync::Arc<ConfigMap>, client: std::sync::Arc<Client>) -> Result<Action, kube::Error> {
     let maps: Api<ConfigMap> = Api::default_namespaced(client.as_ref().clone());
     if map.annotations().get("seen").map(String::as_str) != Some(value(&map)) {
@@ -148,7 +148,7 @@ fn retry(_: std::sync::Arc<ConfigMap>, _: &kube::Error, _: std::sync::Arc<Client
 async fn a_controller_of_kube_lives_through_the_death_of_the_leader() {
     let mut lab = Lab::of(3, 1, 0).await.unwrap();
     let leader = lab.raft_leader().await.unwrap();
-    // kube supports one address. Elsewhere a load balancer would be behind it; here it is a member that survives.
+    // kube supports only one address. In production that is a load balancer; here it is a member that is not killed.
     let client = client_of(&lab, (leader.index + 1) % 3).await;
     let maps: Api<ConfigMap> = Api::default_namespaced(client.clone());
     let ours = watcher::Config::default().labels("of=kube");
@@ -163,7 +163,7 @@ async fn a_controller_of_kube_lives_through_the_death_of_the_leader() {
         maps.create(&PostParams::default(), &map(&format!("map-{number}"), "before")).await.unwrap();
     }
     kill_and_go_on(&mut lab, leader, &maps).await;
-    wait_for("the controller and the reflector to have seen everything", || async {
+    wait_for("the controller and the reflector to observe all changes", || async {
         for number in 0..20 {
             let name = format!("map-{number}");
             let reflected = reader.get(&ObjectRef::new(&name).within("default")).ok_or(name.clone())?;
@@ -191,7 +191,7 @@ async fn kill_and_go_on(lab: &mut Lab, leader: MemberName, maps: &Api<ConfigMap>
     lab.cluster.kill(leader).unwrap();
     let change = json!({"data": {"value": "changed"}});
     for number in 0..5 {
-        wait_for("a change to be taken", || async {
+        wait_for("a patch to be accepted", || async {
             let patched = maps.patch(&format!("map-{number}"), &PatchParams::default(), &Patch::Merge(&change)).await;
             patched.map(drop).map_err(|error| error.to_string())
         })

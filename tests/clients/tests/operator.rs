@@ -1,8 +1,8 @@
-//! Tests an operator that brings a kind of its own, written with `kube` as its users write it: a derived definition, a
-//! finalizer, a Deployment of its own by server-side apply, and a status. It runs by the token of a service account,
-//! with the rights of its manifest alone, through the death of the leader.
+//! Tests a typical `kube` operator: a derived CRD, a finalizer, a Deployment managed with server-side apply, and a
+//! status. The operator uses a service account token with only the RBAC rights of its manifest, and must survive a Raft
+//! leader crash.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -26,7 +26,7 @@ use squall_tests::{Ctl, Lab, wait_for};
 
 const NAME: &str = "website-operator";
 
-/// The last failure of the operator.
+/// The operator's most recent reconcile error.
 type Failure = Arc<Mutex<String>>;
 
 const RIGHTS: &str = r#"
@@ -66,7 +66,7 @@ struct WebsiteSpec {
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize, JsonSchema)]
 struct WebsiteStatus {
-    /// The generation that the Deployment is made from.
+    /// The generation that the Deployment was last built from.
     observed_generation: i64,
 }
 
@@ -78,7 +78,7 @@ async fn reconcile(
     let step = |event| async {
         match event {
             Event::Apply(website) => apply(&website, &client).await,
-            // The collector takes what it owns.
+            // The garbage collector deletes the owned Deployment.
             Event::Cleanup(_) => Ok(Action::await_change()),
         }
     };
@@ -104,7 +104,7 @@ async fn apply(website: &Website, client: &Client) -> Result<Action, kube::Error
     Ok(Action::requeue(Duration::from_secs(60)))
 }
 
-/// Returns a client of the operator's own account, of one member.
+/// Returns a client of one apiserver that authenticates as the operator's service account.
 async fn own_client(lab: &Lab, ctl: &Ctl, index: usize) -> Client {
     let text = ctl.succeed(&format!("create token {NAME} -o kubeconfig")).await.unwrap().stdout;
     let kubeconfig = Kubeconfig::from_yaml(&text).unwrap();
@@ -113,7 +113,7 @@ async fn own_client(lab: &Lab, ctl: &Ctl, index: usize) -> Client {
     Client::try_from(config).unwrap()
 }
 
-/// Runs the operator. A failure is retried; if the test fails, it shows the last one.
+/// Runs the operator. Failed reconciles are retried, and the last error is recorded for test diagnostics.
 async fn run(client: Client, failure: Failure) {
     let websites: Api<Website> = Api::default_namespaced(client.clone());
     let deployments: Api<Deployment> = Api::default_namespaced(client.clone());
@@ -129,11 +129,11 @@ async fn run(client: Client, failure: Failure) {
         .await;
 }
 
-/// Waits until the Deployment and the status say this number of replicas.
+/// Waits until the Deployment has this number of replicas and the Website's status is up to date.
 async fn serves(admin: &Client, failure: &Failure, replicas: i32) {
     let deployments: Api<Deployment> = Api::default_namespaced(admin.clone());
     let websites: Api<Website> = Api::default_namespaced(admin.clone());
-    let reached = wait_for("the operator to do its work", || async {
+    let reached = wait_for("the operator to reconcile", || async {
         let deployment = deployments.get_opt("shop").await.map_err(|error| error.to_string())?;
         let website = websites.get("shop").await.map_err(|error| error.to_string())?;
         let has = deployment.as_ref().and_then(|deployment| deployment.spec.as_ref()?.replicas);
@@ -188,7 +188,7 @@ async fn an_operator_brings_its_kind_and_works_with_its_own_rights_alone() {
 
     websites.delete("shop", &DeleteParams::default()).await.unwrap();
     let deployments: Api<Deployment> = Api::default_namespaced(admin.clone());
-    let gone = wait_for("the website and its Deployment to go", || async {
+    let gone = wait_for("the website and its Deployment to be deleted", || async {
         let left = (websites.get_opt("shop").await, deployments.get_opt("shop").await);
         match left {
             (Ok(None), Ok(None)) => Ok(()),

@@ -1,4 +1,4 @@
-//! Starts three etcd members on loopback with etcd's defaults, and a client that uses the leader.
+//! Starts three etcd members on loopback with default settings, and runs load against the leader.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -26,7 +26,7 @@ const PATIENCE: Duration = Duration::from_secs(30);
 /// A running etcd cluster.
 pub struct Etcd {
     members: Vec<Child>,
-    /// `None` for a cluster that speaks in plain text.
+    /// `None` if the cluster does not use TLS.
     certificates: Option<Certificates>,
     _folder: tempfile::TempDir,
 }
@@ -36,7 +36,7 @@ fn url(certificates: Option<&Certificates>, port: u16) -> String {
 }
 
 impl Etcd {
-    /// Starts three members of this program and waits for a leader. With `tls`, clients and members show certificates.
+    /// Starts three members of `binary` and waits for a leader. With `tls`, clients and peers use mutual TLS.
     pub async fn start(program: &Path, tls: bool) -> anyhow::Result<Self> {
         let folder = tempfile::tempdir()?;
         let certificates = tls.then(|| Certificates::create(folder.path())).transpose()?;
@@ -63,7 +63,7 @@ impl Etcd {
         Ok(etcd)
     }
 
-    /// Returns the way to a member.
+    /// Returns the client endpoint of a member.
     fn endpoint(&self, member: u16) -> anyhow::Result<Endpoint> {
         let address = url(self.certificates.as_ref(), FIRST_PORT + 2 * member);
         let endpoint = Endpoint::from_shared(address)?.tcp_nodelay(true);
@@ -73,7 +73,7 @@ impl Etcd {
         }
     }
 
-    /// Returns the way to the leader.
+    /// Waits for a leader and returns its client endpoint.
     async fn leader(&self) -> anyhow::Result<Endpoint> {
         let deadline = Instant::now() + PATIENCE;
         while Instant::now() < deadline {
@@ -96,13 +96,13 @@ impl Etcd {
         pids.filter_map(Usage::of_process).map(|usage| usage.cpu).sum()
     }
 
-    /// Returns the most memory that a member ever had, in MiB.
+    /// Returns the highest peak memory of any member, in MiB.
     pub fn peak_mib(&self) -> f64 {
         let pids = self.members.iter().filter_map(|member| i32::try_from(member.id()?).ok());
         pids.filter_map(Usage::of_process).map(|usage| usage.peak_mib()).fold(0.0, f64::max)
     }
 
-    /// Measures one load; also returns the CPU time of all members per operation, in microseconds.
+    /// Runs one load. Returns its results and the CPU time of all members per operation, in microseconds.
     pub async fn run(
         &self,
         load: &Load,
@@ -170,7 +170,7 @@ pub struct Certificates {
 }
 
 impl Certificates {
-    /// Creates them in a folder.
+    /// Creates the CA and the certificate in `dir`.
     pub fn create(folder: &Path) -> anyhow::Result<Self> {
         let authority = Authority::create(folder)?;
         let addresses = ["127.0.0.1".to_owned()];
@@ -181,7 +181,7 @@ impl Certificates {
         Ok(Self { folder: folder.to_owned(), ca, certificate, key })
     }
 
-    /// Returns etcd's flags for its clients and its peers.
+    /// Returns etcd's TLS flags for client and peer connections.
     pub fn flags(&self) -> Vec<String> {
         let of = |prefix: &str| {
             [("cert-file", "etcd.crt"), ("key-file", "etcd.key"), ("trusted-ca-file", "ca.crt")]
@@ -191,7 +191,7 @@ impl Certificates {
         of("").into_iter().chain(of("peer-")).chain(asked).collect()
     }
 
-    /// Returns the configuration of a client.
+    /// Returns the TLS configuration for a client.
     pub fn of_client(&self) -> ClientTlsConfig {
         let identity = Identity::from_pem(&self.certificate, &self.key);
         ClientTlsConfig::new().ca_certificate(Certificate::from_pem(&self.ca)).identity(identity)

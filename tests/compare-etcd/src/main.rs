@@ -1,11 +1,14 @@
-//! Compares Squall's store with etcd: three members each, fsync on, the same loads in alternation, medians of the
-//! ratios.
+//! Compares Squall's store with etcd. Both have three members with fsync enabled. The same loads run on each in
+//! alternation, and the median ratios are reported.
 //!
-//! Requests to Squall use its whole public API (TLS, decoding, defaults, validation, admission); requests to etcd carry
-//! plain bytes, without TLS unless `--tls` is given. Run it with `cargo run --release -p squall-compare-etcd`, after `cargo build --release`:
-//! it expects Squall's programs next to itself. Both serve from their leaders over the same number of connections.
+//! Requests to Squall go through its whole public API (TLS, decoding, defaulting, validation, admission). Requests to
+//! etcd carry plain bytes, without TLS unless `--tls` is given. Both serve from their leaders over the same number of
+//! connections.
+//!
+//! Run `cargo build --release`, then `cargo run --release -p squall-compare-etcd`: Squall's binaries must be in the
+//! same directory as this one.
 
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool that is run by hand prints its figures")]
+#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line benchmark prints its results")]
 
 mod etcd;
 
@@ -27,24 +30,24 @@ struct Arguments {
     /// Seconds per measurement
     #[arg(long, default_value_t = 5)]
     seconds: u64,
-    /// Length of each value
+    /// Size of each value, in bytes
     #[arg(long, default_value_t = 1_024)]
     value_bytes: usize,
     /// Number of objects
     #[arg(long, default_value_t = 1_000)]
     keys: usize,
-    /// Numbers of clients that put
+    /// Numbers of concurrent clients for the put load
     #[arg(long, value_delimiter = ',', default_value = "1,16,64,256")]
     clients: Vec<usize>,
-    /// The etcd to compare with
+    /// Path of the etcd binary
     #[arg(long, value_name = "PATH", default_value = "etcd")]
     etcd: PathBuf,
-    /// Let etcd use TLS, with certificates of clients and members, as Squall always does
+    /// Run etcd with mutual TLS for clients and peers, as Squall always does
     #[arg(long)]
     tls: bool,
 }
 
-/// Number of clients that read.
+/// The number of concurrent clients for the get load.
 const READERS: usize = 64;
 const CONNECTIONS: usize = 8;
 
@@ -98,7 +101,7 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
         }
         print_row(name, clients, &ours, &theirs)?;
     }
-    println!("\nMost memory of a member: ours {peak_mib:.0} MiB, etcd {:.0} MiB", etcd.peak_mib());
+    println!("\nPeak memory of a member: ours {peak_mib:.0} MiB, etcd {:.0} MiB", etcd.peak_mib());
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! A Kubernetes control plane on loopback, with nodes that KWOK plays.
+//! A Kubernetes control plane on loopback, with nodes simulated by KWOK.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -16,20 +16,20 @@ use crate::processes::Processes;
 use crate::programs::Kubectl;
 use crate::programs::{self, Ports};
 
-/// How often something is asked before it counts as failed: for two minutes.
+/// The maximum number of attempts of a command, which amounts to two minutes.
 const ATTEMPTS: usize = 600;
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// A running control plane. Its programs end with it.
+/// A running control plane. Its processes are killed on drop.
 pub struct Kubernetes {
-    /// A kubectl for it.
+    /// A kubectl configured for this cluster.
     pub kubectl: Kubectl,
     programs: Vec<Child>,
     folder: TempDir,
 }
 
 impl Kubernetes {
-    /// Starts it from a folder of programs, and waits until its nodes are ready.
+    /// Starts the control plane from the binaries in `bin_dir`, and waits until the nodes are ready.
     pub async fn start(programs: &Path, kubectl: &Path, nodes: usize) -> anyhow::Result<Self> {
         let programs = fs::canonicalize(programs).with_context(|| format!("opening {}", programs.display()))?;
         let folder = tempfile::tempdir()?;
@@ -40,18 +40,18 @@ impl Kubernetes {
         kubernetes.spawn(programs::store(&programs, &ports))?;
         kubernetes.until(&["get", "--raw", "/readyz"]).await?;
         kubernetes.spawn(programs::clients(&programs, &ports))?;
-        // The controllers create it; without it no pod can be created.
+        // The controller manager creates the default service account; no pod can be created before that.
         kubernetes.until(&["get", "serviceaccount", "default"]).await?;
         kubernetes.add_nodes(nodes).await?;
         Ok(kubernetes)
     }
 
-    /// Returns its processes.
+    /// Returns the processes of the control plane.
     pub fn processes(&self) -> Processes {
         Processes::new(self.programs.iter().filter_map(|program| i32::try_from(program.id()?).ok()))
     }
 
-    /// Ends it, so that it takes no time from the next measurement.
+    /// Stops the control plane, so that it does not affect the next measurement.
     pub async fn end(mut self) -> anyhow::Result<()> {
         for program in &mut self.programs {
             program.kill().await?;
@@ -80,13 +80,13 @@ impl Kubernetes {
             for program in &mut self.programs {
                 ensure!(
                     program.try_wait()?.is_none(),
-                    "a program of Kubernetes has ended:\n{}",
+                    "a Kubernetes component exited:\n{}",
                     last_words(&self.folder)
                 );
             }
             tokio::time::sleep(PAUSE).await;
         }
-        // The last failure says why.
+        // Run the command once more to return its error.
         self.kubectl.run(command).await
     }
 
@@ -99,7 +99,7 @@ impl Kubernetes {
     }
 }
 
-/// Returns a node of the size that Squall's nodes have room for, in pods.
+/// Returns a Node with the same pod capacity as Squall's nodes.
 fn node(number: usize) -> Value {
     let room = json!({"cpu": "32", "memory": "256Gi", "pods": "110"});
     json!({
@@ -117,7 +117,7 @@ fn write_credentials(folder: &Path, port: u16) -> anyhow::Result<()> {
     let server = Subject { user: "kube-apiserver", group: "kubernetes", addresses: &addresses, server_name: None };
     authority.issue_to(folder, "apiserver", &server)?;
     let admin = Subject { user: "admin", group: "system:masters", addresses: &[], server_name: None };
-    // This one's key signs the tokens of service accounts.
+    // The key of this certificate signs service account tokens.
     authority.issue_to(folder, "tokens", &admin)?;
     let (certificate, key) = authority.issue(&admin)?;
     let entry = ClusterEntry {
@@ -134,7 +134,7 @@ fn write_credentials(folder: &Path, port: u16) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Returns the last lines of each program's log.
+/// Returns the last lines of each component's log.
 fn last_words(folder: &TempDir) -> String {
     let logs = fs::read_dir(folder.path()).into_iter().flatten().flatten().map(|entry| entry.path());
     let logs = logs.filter(|path| path.extension().is_some_and(|extension| extension == "log"));

@@ -1,10 +1,12 @@
-//! Compares Squall with Kubernetes: one Deployment is created and rolled on each, in alternation, by the same kubectl.
+//! Compares Squall with Kubernetes: the same kubectl creates and rolls one Deployment on each, in alternation.
 //!
-//! Squall runs as it always does, with three members that replicate and sync their log. Kubernetes runs one apiserver
-//! with one etcd, and KWOK plays its kubelets. Run it with `cargo run --release -p squall-compare-kwok -- --programs DIR`, after
-//! `cargo build --release`: it expects Squall's programs next to itself. `tests/compare-kwok/programs.sh DIR` builds the others.
+//! Squall runs as usual, with three members that replicate and sync their log. Kubernetes runs one apiserver and one
+//! etcd, and KWOK simulates its kubelets.
+//!
+//! Run `cargo build --release`, then `cargo run --release -p squall-compare-kwok -- --programs DIR`: Squall's binaries
+//! must be in the same directory as this one. `tests/compare-kwok/programs.sh DIR` builds the Kubernetes binaries.
 
-#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a tool that is run by hand prints its figures")]
+#![expect(clippy::print_stdout, clippy::print_stderr, reason = "a command-line benchmark prints its results")]
 
 mod kubernetes;
 mod processes;
@@ -25,16 +27,16 @@ use programs::Kubectl;
 /// Compare Squall with Kubernetes and KWOK.
 #[derive(Debug, Parser)]
 struct Arguments {
-    /// The folder with etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kwok and kwok-stages.yaml
+    /// Directory with etcd, kube-apiserver, kube-controller-manager, kube-scheduler, kwok and kwok-stages.yaml
     #[arg(long, value_name = "DIR")]
     programs: PathBuf,
-    /// The kubectl that drives both sides
+    /// The kubectl binary to use for both clusters
     #[arg(long, value_name = "PATH", default_value = "kubectl")]
     kubectl: PathBuf,
     /// Numbers of pods
     #[arg(long, value_delimiter = ',', default_value = "1000")]
     pods: Vec<usize>,
-    /// Number of pods for each node
+    /// Number of pods per node
     #[arg(long, default_value_t = 50, value_parser = clap::value_parser!(u16).range(1..=100))]
     pods_per_node: u16,
     /// Number of rounds
@@ -42,18 +44,18 @@ struct Arguments {
     rounds: usize,
 }
 
-/// The time that a step took, and the CPU time of all servers meanwhile.
+/// The duration of a step, and the CPU time that all servers used during it.
 #[derive(Clone, Copy)]
 struct Step {
     seconds: f64,
     cpu_seconds: f64,
 }
 
-/// One round of one side.
+/// The results of one round on one cluster.
 struct Sample {
     create: Step,
     roll: Step,
-    /// The sum of the most memory that each process ever had.
+    /// The sum of the peak memory of all processes.
     peak_mib: f64,
 }
 
@@ -79,7 +81,7 @@ async fn compare(arguments: &Arguments) -> anyhow::Result<()> {
         let peak = |samples: &[Sample]| median(samples.iter().map(|sample| sample.peak_mib).collect());
         memory.push(format!("{pods} pods: ours {:.0} MiB, Kubernetes {:.0} MiB", peak(&ours), peak(&theirs)));
     }
-    println!("\nMost memory of all processes together\n{}", memory.join("\n"));
+    println!("\nTotal peak memory of all processes\n{}", memory.join("\n"));
     Ok(())
 }
 
@@ -98,7 +100,7 @@ async fn on_kubernetes(arguments: &Arguments, nodes: usize, pods: usize) -> anyh
     sample
 }
 
-/// Creates a Deployment and rolls it.
+/// Creates a Deployment, then rolls it to a new image.
 async fn play(kubectl: &Kubectl, processes: &Processes, pods: usize) -> anyhow::Result<Sample> {
     let replicas = format!("--replicas={pods}");
     let create = step(kubectl, processes, &["create", "deployment", "web", "--image=bench:v1", &replicas]).await?;

@@ -1,15 +1,15 @@
-//! The CPU time and the memory of a side's servers.
+//! The CPU time and memory of a cluster's server processes.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use squall_cluster::Usage;
 
-/// The servers of one side. Nodes may share a process, which counts once.
+/// The server processes of one cluster. A process shared by several nodes counts once.
 pub struct Processes(BTreeSet<i32>);
 
 impl Processes {
-    /// Names them by their process ids.
+    /// Creates the set from PIDs.
     pub fn new(pids: impl IntoIterator<Item = i32>) -> Self {
         Self(pids.into_iter().collect())
     }
@@ -18,12 +18,12 @@ impl Processes {
         self.0.iter().copied().filter_map(Usage::of_process)
     }
 
-    /// Returns their CPU time since they started.
+    /// Returns the total CPU time since the processes started.
     pub fn cpu(&self) -> Duration {
         self.usage().map(|usage| usage.cpu).sum()
     }
 
-    /// Returns the sum of the most memory that each ever had, in MiB.
+    /// Returns the sum of the peak memory of all processes, in MiB.
     pub fn peak_mib(&self) -> f64 {
         self.usage().map(|usage| usage.peak_mib()).sum()
     }

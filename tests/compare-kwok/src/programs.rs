@@ -1,4 +1,4 @@
-//! The programs of a Kubernetes control plane with their flags, and the kubectl that drives both sides.
+//! The command lines of the Kubernetes control plane components, and the kubectl that drives both clusters.
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
@@ -7,7 +7,7 @@ use std::process::{Output, Stdio};
 use anyhow::{Context, ensure};
 use tokio::process::Command;
 
-/// The ports that the programs listen on.
+/// The ports that the components listen on.
 pub struct Ports {
     pub apiserver: u16,
     etcd: u16,
@@ -17,9 +17,9 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// Finds ports that are free now.
+    /// Finds ports that are currently free.
     pub fn free() -> anyhow::Result<Self> {
-        // All are held until each has one, so that no two are the same.
+        // Keep all listeners open until every port is chosen, so that the ports are distinct.
         let listeners = (0..5).map(|_| TcpListener::bind("127.0.0.1:0")).collect::<Result<Vec<_>, _>>()?;
         let port = |index: usize| anyhow::Ok(listeners[index].local_addr()?.port());
         Ok(Self {
@@ -32,7 +32,7 @@ impl Ports {
     }
 }
 
-/// Returns the commands of etcd and the apiserver. All run in the folder that has the certificates.
+/// Returns the commands for etcd and the apiserver. All commands must run in the certificate directory.
 pub fn store(programs: &Path, ports: &Ports) -> [Command; 2] {
     let etcd_url = format!("http://127.0.0.1:{}", ports.etcd);
     let peer_url = format!("http://127.0.0.1:{}", ports.etcd_peer);
@@ -50,12 +50,12 @@ pub fn store(programs: &Path, ports: &Ports) -> [Command; 2] {
         .args(["--service-account-issuer=https://kubernetes.default.svc", "--service-cluster-ip-range=10.0.0.0/16"])
         .args(["--service-account-key-file=tokens.crt", "--service-account-signing-key-file=tokens.key"])
         .args(["--authorization-mode=Node,RBAC"])
-        // Its limits must not be the result.
+        // Raise the request limits so that they are not the bottleneck.
         .args(["--max-requests-inflight=4000", "--max-mutating-requests-inflight=2000"]);
     [etcd, apiserver]
 }
 
-/// Returns the commands of what works on the API: controllers, scheduler and KWOK.
+/// Returns the commands for the API clients: the controller manager, the scheduler and KWOK.
 pub fn clients(programs: &Path, ports: &Ports) -> [Command; 3] {
     let client = |name: &str, port: u16| {
         let mut command = Command::new(programs.join(name));
@@ -72,7 +72,7 @@ pub fn clients(programs: &Path, ports: &Ports) -> [Command; 3] {
     let scheduler = client("kube-scheduler", ports.scheduler);
     let mut kwok = Command::new(programs.join("kwok"));
     kwok.args(["--kubeconfig=kubeconfig", "--manage-all-nodes=true", "--node-ip=127.0.0.1"])
-        // Without it, its nodes become unready every minute, and their pods never ready again.
+        // Without node leases, KWOK's nodes become unready every minute, and their pods never become ready again.
         .args(["--node-lease-duration-seconds=40", "--config"])
         .arg(programs.join("kwok-stages.yaml"));
     [controller_manager, scheduler, kwok]
@@ -85,12 +85,12 @@ pub struct Kubectl {
 }
 
 impl Kubectl {
-    /// Uses this program with this kubeconfig.
+    /// Creates a runner for `binary` that uses `kubeconfig`.
     pub fn new(program: &Path, kubeconfig: &Path) -> Self {
         Self { program: program.to_owned(), kubeconfig: kubeconfig.to_owned() }
     }
 
-    /// Runs a command. One that fails is an error with its message.
+    /// Runs a command. On failure, the error includes kubectl's stderr.
     pub async fn run(&self, command: &[&str]) -> anyhow::Result<()> {
         let output = self.output(command).await?;
         let message = String::from_utf8_lossy(&output.stderr);
@@ -98,7 +98,7 @@ impl Kubectl {
         Ok(())
     }
 
-    /// Whether a command succeeds.
+    /// Runs a command and returns whether it succeeded.
     pub async fn succeeds(&self, command: &[&str]) -> anyhow::Result<bool> {
         Ok(self.output(command).await?.status.success())
     }

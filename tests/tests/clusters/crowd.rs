@@ -1,13 +1,14 @@
-//! Tests nodes that share a process: each has its own identity, and ends, returns and is cut off alone.
+//! Tests the multi-node kubelet: each node has its own identity, and can be killed, restarted and partitioned on its
+//! own.
 
 use squall_client::TimedOut;
 use squall_tests::{Ctl, Scratch, holds, running, wait_for};
 
 const UP: &str = "cluster up --detach --apiservers 1 --controller-managers 1 --nodes 16";
 
-/// Waits until the output of a command holds.
+/// Waits until the output of a command satisfies `predicate`.
 async fn shows(ctl: &Ctl, words: &str, wanted: impl Fn(&str) -> bool) -> Result<(), TimedOut> {
-    wait_for(&format!("\"ctl {words}\" to show it"), || async {
+    wait_for(&format!("the expected output of \"ctl {words}\""), || async {
         let output = ctl.run(words).await.map_err(|error| error.to_string())?;
         holds(wanted(&output.stdout), format!("{output:?}"))
     })
@@ -32,22 +33,22 @@ async fn a_node_among_many_ends_returns_and_is_cut_off_alone() {
     let of_node = "get pods --field-selector spec.nodeName=node-7 -o jsonpath={.items[0].status.podIP}";
     let address = ctl.succeed(of_node).await.unwrap().stdout;
     let answers = || async { tokio::net::TcpStream::connect(format!("{address}:8080")).await.is_ok() };
-    // Without a probe, it counts as ready before it listens.
-    wait_for("the pod to listen", || async { holds(answers().await, "it does not answer") }).await.unwrap();
+    // Without a readiness probe, the pod is ready before it listens.
+    wait_for("the pod to listen", || async { holds(answers().await, "the pod accepts no connections") }).await.unwrap();
 
     let killed = ctl.succeed("cluster kill node-7").await.unwrap().stdout;
     assert_eq!(killed, "runtime-7 killed\nkubelet-7 killed\n");
-    assert!(!answers().await, "the pods end with their node");
+    assert!(!answers().await, "pods stop with their node");
     assert!(ctl.run("cluster status").await.unwrap().stderr.contains("kubelet-7 is not running"));
-    assert_eq!(ctl.run("cluster kill node-7").await.unwrap().code, 1, "it has ended already");
+    assert_eq!(ctl.run("cluster kill node-7").await.unwrap().code, 1, "the node is already stopped");
     shows(&ctl, "get nodes --no-headers", |nodes| nodes.contains("node-7 ") && ready(nodes) == 15).await.unwrap();
 
-    // Whoever starts the cluster again gets all of its nodes.
+    // `cluster up` restarts the killed node.
     ctl.succeed(UP).await.unwrap();
     shows(&ctl, "get nodes --no-headers", |nodes| ready(nodes) == 16).await.unwrap();
-    wait_for("the pod to run again", || async { holds(answers().await, "it does not answer") }).await.unwrap();
+    wait_for("the pod to run again", || async { holds(answers().await, "the pod accepts no connections") }).await.unwrap();
 
-    // A kubelet alone: its pods serve on.
+    // If only the kubelet is killed, its pods keep serving.
     ctl.succeed("cluster kill kubelet-7").await.unwrap();
     assert!(answers().await);
     ctl.succeed("cluster restart kubelet-7").await.unwrap();
@@ -63,7 +64,7 @@ async fn a_node_among_many_ends_returns_and_is_cut_off_alone() {
         assert!(output.code == 1 && output.stderr.contains("--processes"), "{refused}: {output:?}");
     }
 
-    // Each write is that of its node.
+    // Each write is attributed to its own node.
     let writes = ctl.succeed("history -A -o json").await.unwrap().stdout;
     let of = |user: &str| writes.lines().filter(|line| line.contains(&format!("\"system:node:{user}\""))).count();
     assert!((0..16).all(|index| of(&format!("node-{index}")) > 2));

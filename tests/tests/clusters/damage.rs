@@ -1,7 +1,7 @@
-//! The damage matrix: each file of a member, damaged in each way, on one member and on two. A member recovers or refuses
-//! to start, nothing acknowledged is lost, and the commands that `ctl cluster up` prints lead to a healthy cluster.
+//! Damages each data file of a member in each way, on one member and on two. The member must either recover or fail to
+//! start, no acknowledged write may be lost, and the commands that `ctl cluster up` prints must repair the cluster.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use std::fmt::Write as _;
 use std::fs;
@@ -13,14 +13,14 @@ use squall_client::{Api, wait_for};
 use squall_cluster::{Cluster, Lifetime};
 use squall_tests::{Ctl, Output, Scratch};
 
-/// More entries than stay in the log behind a snapshot: writes one after the other do not share any.
+/// More than the number of log entries retained after a snapshot. Sequential writes get one entry each.
 const WRITES: usize = 2_600;
-/// Writes before the earlier state: fewer than are purged at the end.
+/// The number of writes before the old copy is taken; fewer than the log has purged by the end.
 const EARLY: usize = 200;
 
 const UP: &str = "cluster up --detach --apiservers 3 --controller-managers 1 --nodes 0";
 
-/// A file of a member.
+/// A data file of a member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum File {
     Mark,
@@ -45,7 +45,7 @@ const DAMAGES: [Damage; 6] =
     [Damage::Gone, Damage::Empty, Damage::Cut, Damage::Flipped, Damage::Older, Damage::Anothers];
 
 impl File {
-    /// Returns its path in a member's data folder; for the log, that of the newest segment.
+    /// Returns the path of the file in a member's data directory. For the log, this is the newest segment.
     fn path(self, data: &Path) -> PathBuf {
         let newest = |folder: &str| {
             let mut files: Vec<PathBuf> =
@@ -61,21 +61,21 @@ impl File {
         }
     }
 
-    /// Whether a member starts with this damage: it needs nothing of the file that it does not have elsewhere.
+    /// Returns whether a member starts despite this damage, because it has all the data it needs in other files.
     fn recovers_from(self, damage: Damage) -> bool {
         match (self, damage) {
-            // The same on both sides: it changes only when the log begins.
+            // The old copy is identical: the file changes only when the log is created.
             (Self::Mark, Damage::Older) => true,
-            // Without it, a log that was cut would go unnoticed. This one is whole.
+            // The mark only serves to detect a truncated log, and this log is intact.
             (Self::LogMark, damage) => damage != Damage::Anothers,
-            // Members have the same state.
+            // All members have the same state.
             (Self::Snapshot, Damage::Anothers) => true,
             _ => false,
         }
     }
 }
 
-/// A stopped cluster with all its acknowledged writes, and its folder at an earlier time.
+/// A stopped cluster with all acknowledged writes, and an older copy of its directory.
 struct Prepared {
     scratch: Scratch,
     ctl: Ctl,
@@ -94,8 +94,8 @@ impl Prepared {
         let taken = |output: &Output| {
             ["are in use by another cluster", "Address already in use"].iter().any(|text| output.stderr.contains(text))
         };
-        // While this cluster is stopped, one of another test may take its addresses.
-        let done = wait_for("addresses that are free", || async {
+        // While this cluster is stopped, another test's cluster may take its addresses.
+        let done = wait_for("the cluster's addresses to be free", || async {
             let output = self.ctl.run(words).await.unwrap();
             if taken(&output) { Err(output.stderr) } else { Ok(output) }
         });
@@ -107,7 +107,7 @@ impl Prepared {
         assert_eq!(output.code, 0, "ctl {words}: {output:?}");
     }
 
-    /// Makes a snapshot of each member's state, in its own folder.
+    /// Makes each member write a snapshot to its data directory.
     async fn snapshots(&self) {
         let cluster = Cluster::open(&self.folder(".squall"), Lifetime::Detached).unwrap();
         for member in 0..3 {
@@ -115,7 +115,7 @@ impl Prepared {
         }
     }
 
-    /// Stops the cluster as a power cut does.
+    /// Stops the cluster with a simulated power loss.
     fn cut_power(&self) {
         Cluster::open(&self.folder(".squall"), Lifetime::Detached).unwrap().power_cut().unwrap();
     }
@@ -139,7 +139,7 @@ impl Prepared {
         }
     }
 
-    /// Checks that all members agree on every acknowledged write.
+    /// Asserts that all members agree and have every acknowledged write.
     async fn is_whole(&self, case: &str) {
         let cluster = Cluster::open(&self.folder(".squall"), Lifetime::Detached).unwrap();
         let client = cluster.client().unwrap();
@@ -147,11 +147,11 @@ impl Prepared {
         assert!(agreed.is_ok(), "{case}: {agreed:?}");
         let maps: Api<ConfigMap> = Api::new(client, "default");
         let found = maps.list("", "").await.unwrap().iter().filter(|map| map.metadata.name.starts_with("w-")).count();
-        assert_eq!(found, WRITES, "{case}: acknowledged writes are gone");
+        assert_eq!(found, WRITES, "{case}: acknowledged writes were lost");
     }
 }
 
-/// Replaces a file by the one that another folder has in its place, under that one's name.
+/// Replaces the file at `path` with the corresponding file from the directory `from`, keeping the replacement's name.
 fn take(file: File, from: &Path, path: &Path) {
     let other = file.path(from);
     fs::remove_file(path).unwrap();
@@ -166,7 +166,7 @@ fn copy(from: &Path, to: &Path) {
         match entry.file_type().unwrap() {
             kind if kind.is_dir() => copy(&entry.path(), &target),
             kind if kind.is_file() => drop(fs::copy(entry.path(), target).unwrap()),
-            // Sockets of processes that have ended.
+            // Skip the sockets of stopped processes.
             _ => {}
         }
     }
@@ -192,7 +192,7 @@ async fn prepare() -> Prepared {
     prepared.succeeds("cluster up --detach").await;
     write(EARLY, WRITES - 10).await;
     prepared.snapshots().await;
-    // The last ones are only in the log.
+    // The last writes exist only in the log.
     write(WRITES - 10, WRITES).await;
     prepared.succeeds("snapshot save last").await;
     prepared.cut_power();
@@ -200,7 +200,7 @@ async fn prepare() -> Prepared {
     prepared
 }
 
-/// Plays one case: damages a file of these members and starts the cluster. Returns an error text if something is wrong.
+/// Runs one case: damages a file on the given members, starts the cluster, and repairs it if necessary.
 async fn play(prepared: &Prepared, file: File, damage: Damage, members: &[usize]) {
     let case = format!("{file:?} {damage:?} on {members:?}");
     fs::remove_dir_all(prepared.folder(".squall")).unwrap();
@@ -258,7 +258,8 @@ async fn each_file_damaged_in_each_way_is_recovered_or_refused_and_the_printed_s
     }
 }
 
-/// The whole log folder, and everything but it: a member that starts anyway would vote again in an old term.
+/// Removes the log directory, the snapshot directory, or both. A member that started anyway could vote twice in one
+/// term.
 #[tokio::test]
 async fn a_member_without_its_log_never_votes_again() {
     let prepared = prepare().await;

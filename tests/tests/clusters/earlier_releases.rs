@@ -1,7 +1,7 @@
-//! What earlier releases stored opens whole: a folder of a cluster and a snapshot of each, in `tests/fixtures`. Workloads
-//! that they stored and did not run have pods now.
+//! Tests that data written by earlier releases loads intact. `tests/fixtures` has a cluster directory and a snapshot of
+//! each release. Workloads that those releases stored without running them must now get pods.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::path::Path;
 use std::process::Command;
@@ -10,15 +10,15 @@ use serde_json::Value;
 use squall_client::Kubeconfig;
 use squall_tests::{Ctl, Rest, Scratch};
 
-/// What the cluster of a release had in its last revision.
+/// The fixture of one release, and its expected contents.
 struct Release {
     name: &'static str,
-    /// The folder of the cluster, and the snapshot.
+    /// The names of the cluster directory and the snapshot file.
     folder: &'static str,
     snapshot: &'static str,
-    /// Queries, each with its answer.
+    /// Queries and their expected output.
     kept: &'static [(&'static str, &'static str)],
-    /// The workloads that it only stored: a command that waits for each, and a query about its pods with the answer.
+    /// Workloads that the release stored but did not run: a wait command, a query, and the expected output.
     woken: &'static [[&'static str; 3]],
 }
 
@@ -62,11 +62,11 @@ impl Release {
         let (scratch, ctl) = Scratch::new().unwrap();
         let archive = Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("fixtures/{}.tar.gz", self.name));
         let status = Command::new("tar").arg("-xzf").arg(archive).arg("-C").arg(scratch.path()).status().unwrap();
-        assert!(status.success(), "{} cannot be unpacked", self.name);
+        assert!(status.success(), "failed to unpack {}", self.name);
         (scratch, ctl)
     }
 
-    /// Starts the cluster in a folder, whose objects must be whole and whose rollout must end.
+    /// Starts the cluster in `dir`, and asserts that its objects are intact and its rollout completes.
     async fn opens(&self, ctl: &Ctl, folder: &str) {
         ctl.succeed(&format!("cluster up --detach --dir {folder}")).await.unwrap();
         let namespace = format!("--kubeconfig {folder}/kubeconfig -n {}", self.namespace(ctl, folder).await);
@@ -87,7 +87,7 @@ impl Release {
         ctl.succeed(&format!("{query} --kubeconfig {folder}/kubeconfig")).await.unwrap().stdout
     }
 
-    /// Restores the snapshot as another cluster, which has the secret too.
+    /// Restores the snapshot as a new cluster, and asserts that the Secret is restored too.
     async fn restores(&self, ctl: &Ctl) {
         ctl.succeed(&format!("snapshot restore {} --dir restored", self.snapshot)).await.unwrap();
         self.opens(ctl, "restored").await;
@@ -105,7 +105,7 @@ async fn what_b4fd6ea_stored_opens_whole_with_its_journal() {
     B4FD6EA.opens(&ctl, folder).await;
     let kubeconfig = scratch.path().join(folder).join("kubeconfig");
     let server = Kubeconfig::read(&kubeconfig).unwrap().server().unwrap().to_owned();
-    assert!(server.ends_with(".48.254:6443"), "its apiservers share an address now: {server}");
+    assert!(server.ends_with(".48.254:6443"), "the apiservers should now share one address: {server}");
     assert_eq!(Rest::behind(&kubeconfig).unwrap().send("GET", "/api", "", &Value::Null).await.unwrap().0, 200);
     let shop = format!("-n shop --kubeconfig {folder}/kubeconfig");
     let before = ctl.succeed(&format!("get cm settings --at 300 -o jsonpath={{.data.a}} {shop}")).await.unwrap();

@@ -1,6 +1,7 @@
-//! A cluster on several hosts, each a network namespace. The plan is followed exactly as it is printed.
+//! Tests a multi-host cluster, with a network namespace per host. The steps of `cluster plan` are run exactly as
+//! printed.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 
@@ -15,7 +16,8 @@ fn list(hosts: &[(&str, u8)]) -> String {
     format!("timing: fast\nhosts:\n{}", hosts.collect::<String>())
 }
 
-/// Follows the steps of a plan in their order, and returns the commands that go on. The steps for "here" run on this host.
+/// Runs the steps of a plan in order, and returns the `cluster join` processes, which keep running. Steps labeled
+/// `here` run on the host named by `here`.
 async fn follow(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<Child>> {
     let mut joined = Vec::new();
     let steps = plan.lines().filter_map(|line| line.strip_prefix("  ")?.split_once(' '));
@@ -24,7 +26,7 @@ async fn follow(hosts: &Hosts, plan: &str, here: &str) -> anyhow::Result<Vec<Chi
             hosts.succeed(here, command.trim()).await?;
             continue;
         }
-        // Each host has a copy of its own folder, and nothing else.
+        // Each host gets a copy of its own directory only.
         hosts.succeed(host, &format!("mkdir -p at/{host} && cp -r squall-plan/{host} at/{host}/")).await?;
         let line = format!("cd at/{host} && {}", command.trim());
         if command.contains(" cluster join ") {
@@ -65,7 +67,7 @@ async fn hosts_die_are_cut_off_and_replaced() {
     assert_eq!(joined.len(), 3, "{plan}");
     says(&hosts, "alpha", &format!("{CTL} get nodes"), ready(3)).await;
 
-    // A service on one host reaches the pods of all.
+    // A Service on one host reaches the pods on all hosts.
     let manifest = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join(SERVICE);
     hosts.succeed("beta", &format!("{CTL} create -f {}", manifest.display())).await.unwrap();
     hosts.succeed("beta", &format!("{CTL} rollout status deployment kubia --timeout 100s")).await.unwrap();
@@ -73,7 +75,7 @@ async fn hosts_die_are_cut_off_and_replaced() {
     let many = format!("for i in $(seq 40); do curl -sS http://{address}/; done | sort -u | wc -l");
     says(&hosts, "gamma", &many, |text| text.trim() == "3").await;
 
-    // The certificates of a host open nothing that belongs to another.
+    // A host's certificates give no access to the objects of other hosts.
     let as_node = "curl -sS --cacert pki/ca.crt --cert pki/kubelet-1.crt --key pki/kubelet-1.key \
                    --connect-to ::10.0.0.1:6443 -o /dev/null -w %{http_code}";
     let own = format!("cd at/beta/beta && {as_node} https://apiserver.squall:6443");
@@ -85,7 +87,7 @@ async fn hosts_die_are_cut_off_and_replaced() {
     let other = format!("{own}/api/v1/nodes/node-0 -X DELETE");
     assert_eq!(hosts.succeed("beta", &other).await.unwrap(), "403");
 
-    // A host that is cut off changes nothing, and the others go on without it.
+    // A partitioned host cannot write, and the other hosts continue without it.
     hosts.connect("beta", false).unwrap();
     says(&hosts, "alpha", &format!("{CTL} get nodes"), |text| text.contains(" NotReady ")).await;
     hosts.succeed("gamma", &format!("{CTL} create namespace meanwhile")).await.unwrap();
@@ -94,7 +96,7 @@ async fn hosts_die_are_cut_off_and_replaced() {
     hosts.connect("beta", true).unwrap();
     says(&hosts, "beta", &format!("{CTL} -s https://10.0.0.2:6443 get namespace meanwhile"), |_| true).await;
 
-    // A host dies for good, and another takes its place.
+    // A host fails permanently and is replaced.
     hosts.kill("gamma").unwrap();
     hosts.connect("gamma", false).unwrap();
     hosts.add("delta").unwrap();
@@ -103,7 +105,7 @@ async fn hosts_die_are_cut_off_and_replaced() {
     let added = follow(&hosts, &plan, "alpha").await.unwrap();
     assert_eq!(added.len(), 1, "{plan}");
     says(&hosts, "delta", &format!("{CTL} get nodes"), |text| ready(3)(text) && text.contains("node-3")).await;
-    // Once the group has taken in its apiserver, one of the old ones may die.
+    // Once the new apiserver has joined the Raft group, the cluster survives the loss of an original host.
     says(&hosts, "delta", "ls at/delta/delta/apiserver-3.begun", |_| true).await;
     hosts.kill("alpha").unwrap();
     says(&hosts, "delta", &format!("{CTL} set image deployment kubia nodejs=luksa/kubia:v2"), |_| true).await;

@@ -1,4 +1,5 @@
-//! Tests the journal: each apiserver has every change with its author, whoever died meanwhile, and shows any revision again.
+//! Tests the journal: every apiserver records every change with its author, even across crashes, and can replay any
+//! revision.
 
 use std::path::Path;
 
@@ -15,10 +16,10 @@ const KIND: &str = r#"{"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomR
   "versions": [{"name": "v1", "served": true, "storage": true, "schema": {"openAPIV3Schema": {"type": "object",
    "properties": {"spec": {"type": "object", "properties": {"width": {"type": "integer"}}}}}}}]}}"#;
 
-/// A revision, its key and its user.
+/// The revision, key and user of a change.
 type Change = (u64, String, String);
 
-/// Reads the journal of one apiserver, which must begin with the empty store and lack nothing.
+/// Reads the journal of one apiserver. Fails unless the journal starts at the empty store and has no gaps.
 async fn journal_of(entry: &ClusterEntry, endpoint: &str) -> anyhow::Result<Vec<Change>> {
     let entry = ClusterEntry { endpoints: vec![endpoint.to_owned()], ..entry.clone() };
     let mut journal = Client::new(&entry)?.journal(0, false);
@@ -30,9 +31,9 @@ async fn journal_of(entry: &ClusterEntry, endpoint: &str) -> anyhow::Result<Vec<
             }
             Step::State => {
                 let first = journal.player().revision();
-                ensure!(first == Some(0), "it begins with {first:?}");
+                ensure!(first == Some(0), "the journal starts at {first:?}");
             }
-            Step::Missing(revisions) => bail!("{endpoint} lacks {revisions:?}"),
+            Step::Missing(revisions) => bail!("{endpoint} is missing {revisions:?}"),
         }
     }
     Ok(changes)
@@ -68,11 +69,11 @@ async fn every_apiserver_has_every_change_across_the_death_of_each() {
     for endpoint in &entry.endpoints {
         journals.push(journal_of(&entry, endpoint).await.unwrap());
     }
-    // The player refuses a journal in which a revision does not follow the one before.
+    // Reading has already checked that the revisions are consecutive.
     let common = journals.iter().map(Vec::len).min().unwrap();
     assert!(journals.iter().all(|journal| journal[0].0 == 1 && journal[..common] == journals[0][..common]));
     let gates = journals[0].iter().filter(|(_, key, user)| key == "gates.lab.example.com/default/g" && user == "admin");
-    assert_eq!(gates.count(), 4, "its creation and three changes");
+    assert_eq!(gates.count(), 4, "expected one create and three updates");
 
     let told = ctl.succeed("history gate g").await.unwrap().stdout;
     assert!(told.contains("gate.lab.example.com/g created by admin") && told.contains("spec.width: 2 → 3"), "{told}");
@@ -80,11 +81,11 @@ async fn every_apiserver_has_every_change_across_the_death_of_each() {
     ctl.succeed("cluster down --delete").await.unwrap();
 }
 
-/// A journal is looked at while its cluster goes on: at the revision after the second change of the gate.
+/// Replays the journal of a running cluster at the revision of the Gate's second change.
 async fn replays(ctl: &Ctl, journal: &Path) -> anyhow::Result<()> {
     let history = ctl.succeed("history gate g").await?.stdout;
-    let second = history.lines().filter(|line| line.contains(" by ")).nth(2).context("its second change")?;
-    let revision = second.split(' ').next().context("its revision")?;
+    let second = history.lines().filter(|line| line.contains(" by ")).nth(2).context("the history has no second change")?;
+    let revision = second.split(' ').next().context("the history line has no revision")?;
     let past = ctl.succeed(&format!("get gate g -o jsonpath={{.spec.width}} --at {revision}")).await?;
     ensure!(past.stdout == "2", "{past:?}");
 
@@ -98,10 +99,10 @@ async fn replays(ctl: &Ctl, journal: &Path) -> anyhow::Result<()> {
     let refused = ctl.run("--kubeconfig replay/kubeconfig delete gate g").await?;
     ensure!(refused.code == 1 && refused.stderr.contains("nothing in it can be changed"), "{refused:?}");
     let later = "--kubeconfig replay/kubeconfig get gate g -o jsonpath={.spec.width} --at 0s";
-    ensure!(ctl.succeed(later).await?.stdout == "3", "the whole journal is not there");
+    ensure!(ctl.succeed(later).await?.stdout == "3", "the replay lacks later revisions");
     send(replay.id(), Signal::INT)?;
     replay.wait_with_output().await?;
     let gone = ctl.run("--kubeconfig replay/kubeconfig get gate g").await?;
-    ensure!(gone.stderr.contains("No such file"), "it leaves something behind: {gone:?}");
+    ensure!(gone.stderr.contains("No such file"), "the replay left its kubeconfig behind: {gone:?}");
     Ok(())
 }

@@ -1,5 +1,4 @@
-//! Tests how a cluster's processes react when other processes exit or freeze: the launcher, each other, another
-//! cluster.
+//! Tests how cluster processes react when the launcher, another member or another cluster exits or freezes.
 
 use std::time::Duration;
 
@@ -24,16 +23,16 @@ async fn the_members_end_when_their_launcher_is_killed() {
     .await
     .unwrap();
     launcher.kill().await.unwrap();
-    wait_for("all members to end", || async {
+    wait_for("all members to exit", || async {
         let cluster = Cluster::open(&dir, Lifetime::Detached).map_err(|error| error.to_string())?;
         let running = cluster.members().into_iter().filter(|member| cluster.state(*member).0 != ProcessState::Stopped);
         let running: Vec<String> = running.map(|member| member.to_string()).collect();
-        holds(running.is_empty(), format!("{running:?} still run"))
+        holds(running.is_empty(), format!("{running:?} are still running"))
     })
     .await
     .unwrap();
 
-    // The stored objects are there when the cluster comes up again in that folder.
+    // The stored objects survive a restart from the same directory.
     ctl.succeed("cluster up --detach").await.unwrap();
     assert!(ctl.run("get nodes --no-headers").await.unwrap().stdout.contains("node-0"));
     ctl.succeed("cluster down --delete").await.unwrap();
@@ -85,7 +84,7 @@ async fn whichever_member_is_killed_the_rollout_goes_on_and_the_member_comes_bac
         lab.rolled_out("kubia").await.unwrap_or_else(|error| panic!("after {member} was killed: {error:#}"));
         assert_eq!(lab.cluster.first_failure(), None);
     }
-    // The members are compared while they keep writing.
+    // `cluster check` must work while the members keep writing.
     let ctl = lab.ctl().unwrap();
     wait_for("the members to be compared", || async {
         let output = ctl.run("cluster check").await.map_err(|error| error.to_string())?;
@@ -119,7 +118,7 @@ async fn a_frozen_apiserver_takes_up_little_of_the_deadline() {
     let lab = Lab::of(3, 1, 0).await.unwrap();
     for (place, member) in lab.cluster.members().into_iter().take(3).enumerate() {
         lab.cluster.pause(member).unwrap();
-        // A new connection: the kernel accepts it for the frozen process, which then stays silent.
+        // Use a new connection: the kernel accepts it on behalf of the frozen process, which never responds.
         let client = lab.cluster.client().unwrap().beginning_with(place).with_deadline(Duration::from_secs(10));
         let nodes = client.list(&ResourceRef::collection(Kind::Node, ""), "", "", "").await;
         assert!(nodes.is_ok(), "{member} is frozen: {nodes:?}");

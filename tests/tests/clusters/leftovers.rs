@@ -1,5 +1,5 @@
-//! Tests launchers that are interrupted, race each other, or find a half-broken cluster: no process is left running
-//! that no command finds, and no healthy process is ended.
+//! Tests launchers that are interrupted, race each other, or find a partly broken cluster. No process may be leaked,
+//! and no healthy process may be stopped.
 
 use std::fs;
 
@@ -23,7 +23,7 @@ async fn two_launchers_at_once_make_one_cluster() {
     assert_eq!(running, known);
     assert_eq!(known.len(), 4);
 
-    // A start that races with a removal gives a cluster or an error, never an unknown process.
+    // A start that races with a delete yields a cluster or an error, but never leaks a process.
     let (down, up) = tokio::join!(ctl.run("cluster down --delete"), ctl.run(UP));
     let (down, up) = (down.unwrap(), up.unwrap());
     assert_eq!(down.code, 0, "{down:?}");
@@ -76,20 +76,20 @@ async fn a_signal_before_the_cluster_is_ready_leaves_nothing_running() {
         let output = loop {
             let launcher = ctl.start("cluster up --detach").unwrap();
             let first = folder.path().join(".squall/members/apiserver-0.json");
-            let started = || async { first.exists().then_some(()).ok_or("it is not there") };
+            let started = || async { first.exists().then_some(()).ok_or("the member record does not exist") };
             wait_for("the first member", started).await.unwrap();
             send(launcher.id(), sent).unwrap();
             let output = launcher.wait_with_output().await.unwrap();
             if output.status.code() != Some(0) {
                 break output;
             }
-            // The cluster was ready before the signal.
+            // The cluster became ready before the signal arrived; try again.
             ctl.succeed("cluster down --delete").await.unwrap();
         };
         assert_eq!(output.status.code(), Some(1));
         assert_eq!(String::from_utf8(output.stderr).unwrap(), format!("error: interrupted by {name}\n"));
         assert_eq!(processes_in(folder.path()), [0; 0], "after {name}");
-        // The next start continues from any state.
+        // The next start recovers from whatever state was left.
         let output = ctl.run("cluster up --detach").await.unwrap();
         assert_eq!(output.code, 0, "after {name}: {output:?}");
         ctl.succeed("cluster down").await.unwrap();
@@ -100,12 +100,12 @@ async fn a_signal_before_the_cluster_is_ready_leaves_nothing_running() {
 async fn a_signal_to_the_demo_leaves_neither_processes_nor_its_folder() {
     let (_folder, ctl) = Scratch::new().unwrap();
     let launcher = ctl.start("demo").unwrap();
-    let folder = || async { folder_of_cluster(launcher.id()).ok_or("there is none") };
+    let folder = || async { folder_of_cluster(launcher.id()).ok_or("no cluster directory yet") };
     let cluster = wait_for("the demo's cluster", folder).await.unwrap();
     send(launcher.id(), Signal::TERM).unwrap();
     let output = launcher.wait_with_output().await.unwrap();
     assert_eq!(output.status.code(), Some(1));
-    assert!(!cluster.exists(), "{} is still there", cluster.display());
+    assert!(!cluster.exists(), "{} still exists", cluster.display());
     assert_eq!(processes_in(&cluster), [0; 0]);
 }
 
@@ -119,7 +119,7 @@ async fn processes_that_were_not_written_down_are_found_again() {
         fs::remove_file(entry.unwrap().path()).unwrap();
     }
     ctl.succeed(UP).await.unwrap();
-    assert_eq!(running(&ctl).await.unwrap(), before, "each is the member it was");
+    assert_eq!(running(&ctl).await.unwrap(), before, "the same processes should be rediscovered");
 
     for entry in fs::read_dir(&records).unwrap() {
         fs::remove_file(entry.unwrap().path()).unwrap();
@@ -136,7 +136,7 @@ async fn a_cluster_is_known_by_its_folder_and_not_by_the_path() {
     let before = running(&ctl).await.unwrap();
     fs::rename(folder.path().join(".squall"), &moved).unwrap();
 
-    // A new cluster in the old place and a copy of the cluster must not affect its processes.
+    // Neither a new cluster at the old path nor a copy of the directory may affect the running processes.
     ctl.succeed(UP).await.unwrap();
     ctl.succeed("cluster down --delete").await.unwrap();
     let copy = std::process::Command::new("cp").arg("-r").args([&moved, &copied]).status().unwrap();
@@ -180,7 +180,7 @@ async fn down_ends_everything_whatever_the_files_say() {
     ctl.succeed(UP).await.unwrap();
     let whole = fs::read_to_string(&description).unwrap();
 
-    // A damaged record hides no process.
+    // A corrupt member record does not hide the process.
     let before = running(&ctl).await.unwrap();
     for damaged in ["{", r#"{"process": {"pid": 1, "started": 0}}"#] {
         fs::write(&record, damaged).unwrap();
@@ -189,12 +189,12 @@ async fn down_ends_everything_whatever_the_files_say() {
     }
     assert_eq!(processes_in(folder.path()).len(), before.len());
 
-    // This description names fewer members than are running.
+    // `cluster.json` lists fewer members than are running.
     fs::write(&description, whole.replace("\"nodes\": 1", "\"nodes\": 0")).unwrap();
     ctl.succeed("cluster down").await.unwrap();
     assert_eq!(processes_in(folder.path()), [0; 0]);
 
-    // This description names no member.
+    // `cluster.json` is unreadable.
     fs::write(&description, &whole).unwrap();
     ctl.succeed(UP).await.unwrap();
     fs::write(&description, "{").unwrap();
@@ -209,7 +209,7 @@ async fn down_ends_everything_whatever_the_files_say() {
 async fn a_folder_half_made_is_made_anew() {
     let (folder, ctl) = Scratch::new().unwrap();
     fs::create_dir_all(folder.path().join(".squall/pki")).unwrap();
-    // A file of the user's own that has the name of the mark: nothing is removed.
+    // A user's file with the same name as the marker file must not cause anything to be removed.
     fs::write(folder.path().join(".squall/unfinished"), "mine").unwrap();
     let refused = ctl.run(UP).await.unwrap();
     assert!(refused.code == 1 && refused.stderr.contains("belongs to no cluster"), "{refused:?}");

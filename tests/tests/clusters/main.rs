@@ -1,4 +1,4 @@
-//! Clusters as a whole: their processes, their members, their disks, and the promises of their store.
+//! Tests of whole clusters: processes, membership, disks, and the guarantees of the store.
 
 mod crowd;
 mod damage;

@@ -1,6 +1,6 @@
-//! Tests what apiservers tell of themselves: their metrics, and the trace of a write as a collector receives it over OTLP.
+//! Tests apiserver metrics, and the trace of a write as an OTLP collector receives it.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -15,7 +15,7 @@ use tokio_stream::wrappers::TcpListenerStream;
 use tonic::transport::Server;
 use tonic::{Request, Response, Status};
 
-/// The spans that have arrived, each with the name of its process.
+/// The received spans, each with the name of its process.
 #[derive(Clone, Default)]
 struct Collector(Arc<Mutex<Vec<(String, Span)>>>);
 
@@ -49,7 +49,7 @@ impl Collector {
         (collector, address)
     }
 
-    /// The spans of the only write of `ctl`, by their names.
+    /// Returns the spans in the trace of the only write by `ctl`, grouped by span name.
     fn write(&self) -> BTreeMap<String, Vec<(String, Span)>> {
         let spans = self.0.lock().unwrap().clone();
         let trace = spans.iter().find(|(process, span)| process == "ctl" && span.name == "write");
@@ -94,7 +94,7 @@ async fn a_write_is_traced_from_the_client_over_all_disks_to_the_watches() {
         assert_eq!(members, ["apiserver-0", "apiserver-1", "apiserver-2"], "{hop}");
         assert!(hops[hop].iter().all(|(_, span)| span.parent_span_id == commit.span_id), "{hop}");
     }
-    // A quorum of the disks is a part of the commit.
+    // The commit completes only after a quorum has synced to disk.
     let on_disk = hops["fsync"].iter().filter(|(_, span)| span.end_time_unix_nano <= commit.end_time_unix_nano);
     assert!(on_disk.count() >= 2, "{:?}", hops["fsync"]);
     let applies: Vec<&Vec<u8>> = hops["apply"].iter().map(|(_, span)| &span.span_id).collect();
@@ -121,7 +121,7 @@ async fn what_an_apiserver_does_is_counted() {
     ];
     let mut before = Vec::new();
     for name in counted {
-        before.push(value(&ctl, name).await.unwrap_or_else(|| panic!("{name} is not there")));
+        before.push(value(&ctl, name).await.unwrap_or_else(|| panic!("metric {name} is missing")));
     }
     let output =
         ctl.run_with("create -f -", "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: counted}\n").await.unwrap();
@@ -130,13 +130,13 @@ async fn what_an_apiserver_does_is_counted() {
         let after = value(&ctl, name).await.unwrap();
         assert!(after > before, "{name} was {before} and is {after}");
     }
-    // The controllers and the kubelet watch.
+    // The controllers and the kubelet hold watches.
     assert!(value(&ctl, "squall_watchers").await.unwrap() > 5.0);
     assert_eq!(value(&ctl, "squall_raft_is_leader").await, Some(1.0));
     assert_eq!(value(&ctl, "squall_raft_leader_changes_total").await, Some(1.0));
     assert_eq!(value(&ctl, "squall_dropped_watchers_total").await, Some(0.0));
 
-    // The dashboard asks for nothing that is not there.
+    // Every metric that the dashboard uses must exist.
     let text = ctl.succeed("cluster metrics apiserver-0").await.unwrap().stdout;
     let dashboard = include_str!("../../../examples/observe/grafana-dashboard.json");
     let asked: BTreeSet<&str> = dashboard
@@ -146,7 +146,7 @@ async fn what_an_apiserver_does_is_counted() {
     assert!(asked.len() > 10, "{asked:?}");
     for name in asked {
         let is_there = |line: &str| line.strip_prefix(name).is_some_and(|rest| rest.starts_with([' ', '{']));
-        assert!(text.lines().any(is_there), "{name} is not there");
+        assert!(text.lines().any(is_there), "metric {name} is missing");
     }
 
     let output = ctl.run("cluster metrics apiserver-7").await.unwrap();

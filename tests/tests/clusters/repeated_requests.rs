@@ -1,5 +1,5 @@
-//! Tests that a request whose answer was lost and which is repeated under its id is executed once and gets its first
-//! answer.
+//! Tests idempotent retries: a request that is repeated with the same ID is executed once and gets the original
+//! response.
 
 use serde_json::json;
 use squall_api::coordination::v1::Lease;
@@ -40,7 +40,7 @@ async fn every_verb_is_applied_once() {
     let update = async || client.update(&one, manifest(&changed), options(2)).await.unwrap().object().unwrap();
     let updated = update().await;
     assert_ne!(version(&updated), version(&created));
-    assert_eq!(version(&update().await), version(&updated), "its resource version is no longer the newest");
+    assert_eq!(version(&update().await), version(&updated), "the retry must succeed despite its stale resource version");
 
     let patch = json!({"data": {"count": "2"}});
     let patched = async || client.patch(&one, &patch, options(3)).await.unwrap().object().unwrap();
@@ -56,7 +56,7 @@ async fn every_verb_is_applied_once() {
     assert_eq!(again.object().unwrap().meta().uid, created.meta().uid);
 
     let other = client.delete(&one, DeleteRequest::default()).await.unwrap_err();
-    assert!(other.is_not_found(), "another request finds nothing: {other}");
+    assert!(other.is_not_found(), "a request with another ID should get NotFound: {other}");
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
-//! The resource harness: hostile patterns of requests and connections are played against a real member while its memory,
-//! its longest stall, its leadership and another client's writes are watched. Every pattern keeps the same bounds.
+//! Runs hostile request and connection patterns against an apiserver while monitoring its memory, its longest stall,
+//! its leadership and the writes of another client. The same limits apply to every pattern.
 
-#![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test ends where it fails, and says what it measured")]
+#![expect(clippy::unwrap_used, clippy::print_stderr, reason = "tests panic on failure and print their measurements")]
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -22,16 +22,16 @@ use tokio::io::AsyncReadExt;
 use tokio::task::JoinSet;
 use tokio::time::interval;
 
-/// How much memory a pattern may cost, in MiB.
+/// The maximum memory growth during a pattern, in MiB.
 const MOST_MIB: f64 = 300.0;
-/// The longest stall of `/livez`. Debug builds on a busy machine are many times slower than what users run, for which
-/// docs/security.md has the measured stalls.
+/// The maximum latency of `/livez`. Debug builds on a busy machine are many times slower than release builds; see
+/// docs/security.md for measured stalls.
 const MOST_STALL: Duration = Duration::from_secs(2);
 
-/// Interval of the looks at the member.
+/// The interval between samples.
 const LOOK: Duration = Duration::from_millis(20);
 
-/// A cluster of one apiserver with some content, and what is watched.
+/// A single-apiserver cluster with some ConfigMaps.
 struct Harness {
     lab: Lab,
     raw: Raw,
@@ -69,7 +69,7 @@ impl Harness {
         self.lab.client.member_status(&self.lab.cluster.apiserver_url(0)).await.unwrap().term
     }
 
-    /// Plays a pattern and checks the bounds.
+    /// Runs a pattern and asserts that the limits hold.
     async fn play(&self, name: &str, pattern: impl Future<Output = ()>) {
         let (before, term) = (self.resident_mib(), self.term().await);
         let over = Arc::new(AtomicBool::new(false));
@@ -94,17 +94,17 @@ impl Harness {
         };
         let (seen, ()) = tokio::join!(watching, pattern);
         eprintln!(
-            "{name}: {:.0} MiB more, /livez at most {:.0} ms, another's write at most {:.0} ms",
+            "{name}: {:.0} MiB more, /livez at most {:.0} ms, another client's write at most {:.0} ms",
             seen.mib,
             seen.stall.as_secs_f64() * 1_000.0,
             seen.slowest_write.as_secs_f64() * 1_000.0
         );
         assert!(seen.mib < MOST_MIB, "{name}: {seen:?}");
         assert!(seen.stall < MOST_STALL, "{name}: {seen:?}");
-        assert_eq!(self.term().await, term, "{name} cost the leader its term");
+        assert_eq!(self.term().await, term, "{name} caused a leader election");
     }
 
-    /// Writes as another client.
+    /// Writes from another client until `done` is set, and returns the highest latency.
     async fn slowest_write(&self, over: &AtomicBool) -> Duration {
         let maps: Api<ConfigMap> = Api::new(self.lab.cluster.client().unwrap(), "default");
         let (mut slowest, mut number, mut looks) = (Duration::ZERO, 0, interval(LOOK));
@@ -118,7 +118,7 @@ impl Harness {
         slowest
     }
 
-    /// Lists many times at once, each in a task of its own: this process must not be the one that is slow.
+    /// Sends concurrent list requests, each from its own task so that the test process is not the bottleneck.
     async fn list_at_once(&self, times: usize) -> Vec<u16> {
         let mut lists = JoinSet::new();
         for _ in 0..times {
@@ -133,7 +133,7 @@ impl Harness {
     }
 }
 
-/// Asks for the health on new connections, as a kubelet does.
+/// Polls `/livez` on new connections, as a kubelet does, and returns the highest latency.
 async fn longest_stall(raw: Raw, over: Arc<AtomicBool>) -> Duration {
     let (mut longest, mut looks) = (Duration::ZERO, interval(LOOK));
     while !over.load(Ordering::Relaxed) {
@@ -198,7 +198,7 @@ async fn hostile_requests_cost_little_memory_and_time() {
 
     let copies: Vec<Value> = (0..30).map(|_| json!({"op": "copy", "from": "/data", "path": "/data/again"})).collect();
     harness
-        .play("a JSON patch that copies things into themselves", async {
+        .play("a JSON patch that copies a field into itself", async {
             let path = format!("{CONTENT}/content-3");
             let code = harness.ask(Identity::User, "PATCH", &path, JSON_PATCH, &json!(copies).to_string()).await;
             assert!((400..500).contains(&code), "{code}");
@@ -206,7 +206,7 @@ async fn hostile_requests_cost_little_memory_and_time() {
         .await;
 }
 
-/// A patch with this many finalizers, each of which is sorted into its place.
+/// Returns a strategic merge patch with `count` finalizers, each of which must be sorted into position.
 fn finalizers(count: usize) -> String {
     let mut list = String::new();
     for number in 0..count {
@@ -226,18 +226,18 @@ async fn crowds_of_connections_keep_nobody_out() {
             for _ in 0..1_500 {
                 silent.push(harness.raw.silent().await.unwrap());
             }
-            // A newcomer gets in although all of them are waited for.
+            // A new client is served while all silent connections are still pending.
             assert_eq!(harness.ask(Identity::User, "GET", CONTENT, "", "").await, 200);
         })
         .await;
 
     harness
-        .play("anonymous connections that answer pings", async {
+        .play("anonymous connections that respond to pings", async {
             let mut open = Vec::new();
             for _ in 0..400 {
                 open.push(talkative(&harness.raw, Identity::Anonymous).await.1);
             }
-            wait_for("the oldest to be closed", || async {
+            wait_for("the oldest connections to be closed", || async {
                 let left = open.iter().filter(|connection| !connection.is_finished()).count();
                 if left <= 256 { Ok(()) } else { Err(left) }
             })
@@ -252,7 +252,7 @@ async fn crowds_of_connections_keep_nobody_out() {
             for _ in 0..300 {
                 silent.push(harness.raw.connect(Identity::Anonymous, Protocol::Http2).await.unwrap());
             }
-            // The oldest one has lost its place.
+            // The oldest connection has been evicted.
             let mut buffer = [0; 64];
             let read = tokio::time::timeout(Duration::from_secs(30), async {
                 while silent[0].read(&mut buffer).await.is_ok_and(|read| read > 0) {}
@@ -262,8 +262,8 @@ async fn crowds_of_connections_keep_nobody_out() {
         .await;
 }
 
-/// Opens an HTTP/2 connection, which receives no more than its window as long as nobody reads. The task answers pings
-/// until the connection ends.
+/// Opens an HTTP/2 connection. Unread responses are limited by the flow-control window. The returned task responds to
+/// pings until the connection closes.
 async fn talkative(
     raw: &Raw,
     identity: Identity,
@@ -310,7 +310,7 @@ async fn unread_answers_and_watches_fill_no_memory() {
                         }
                     }
                 }
-                eprintln!("{name}: {answered} answered, {refused} refused");
+                eprintln!("{name}: {answered} served, {refused} rejected");
                 assert!(answered > 0);
             })
             .await;
@@ -332,7 +332,7 @@ async fn unread_watches_of_a_large_object_fill_no_memory() {
                     let path = format!("https://x{CONTENT}?watch=true&fieldSelector=metadata.name=content-1");
                     sender.ready().await.unwrap();
                     let request = hyper::Request::get(path).body(Empty::new()).unwrap();
-                    // A caller who has taken too much gets no more: the request is refused, or its stream is reset.
+                    // A client that exceeds its budget is rejected, or its stream is reset.
                     match sender.send_request(request).await {
                         Ok(answer) if answer.status() == 200 => unread.push(answer),
                         Ok(answer) => assert_eq!(answer.status(), 429),
@@ -341,10 +341,10 @@ async fn unread_watches_of_a_large_object_fill_no_memory() {
                 }
                 connections.push(connection);
             }
-            eprintln!("unread watches of a large object: {} of {WATCHES} go on", unread.len());
+            eprintln!("unread watches of a large object: {} of {WATCHES} are open", unread.len());
             assert!((50..WATCHES / 2).contains(&unread.len()), "{}", unread.len());
             drop((unread, connections));
-            wait_for("room for a watch that is read", || async {
+            wait_for("a new watch to be admitted", || async {
                 let path = format!("{CONTENT}?watch=true&timeoutSeconds=1&fieldSelector=metadata.name=content-1");
                 match harness.raw.ask(Identity::User, "GET", &path, "", b"").await {
                     Ok((200, text)) if text.contains("content-1") => Ok(()),

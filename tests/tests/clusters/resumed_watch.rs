@@ -1,7 +1,7 @@
-//! Tests that readers of many objects go on where they were: a watch at another member when its own dies, and a list at its
-//! revision, however much changes between two of its pages.
+//! Tests that large reads can resume: a watch continues on another member when its member crashes, and a paginated list
+//! stays at its revision however much changes between pages.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use squall_tests::{Lab, Rest};
 
 const OBJECTS: usize = 10_000;
 const WRITERS: usize = 32;
-/// The number of objects that each writer changes while the member dies.
+/// The number of objects that each writer updates while the member is killed.
 const CHANGES: usize = 40;
 
 fn numbered(number: usize, value: &str) -> ConfigMap {
@@ -43,7 +43,7 @@ fn revision_of(object: &Object) -> u64 {
     object.meta().resource_version.parse().unwrap()
 }
 
-/// The events that a watcher received after the initial state: the revisions of each object.
+/// The events received after the initial state, as a list of revisions per object.
 #[derive(Default)]
 struct Told {
     changes: BTreeMap<String, Vec<u64>>,
@@ -59,14 +59,14 @@ impl Told {
     }
 }
 
-/// Follows a watch until the object named "end" arrives.
+/// Records watch events until the object named "end" arrives.
 async fn follow(mut watch: Watch, mut told: Told) -> Told {
     loop {
         match watch.next().await.unwrap() {
             Event::Applied(object, _) if object.meta().name == "end" => return told,
             Event::Applied(object, _) => told.of(&object),
             Event::Progress(_) => {}
-            other => unreachable!("the watch begins anew or loses objects: {other:?}"),
+            other => unreachable!("the watch restarted or lost objects: {other:?}"),
         }
     }
 }
@@ -75,7 +75,7 @@ async fn follow(mut watch: Watch, mut told: Told) -> Told {
 async fn a_watch_goes_on_where_it_was_when_its_member_dies() {
     let mut lab = Lab::of(3, 1, 0).await.unwrap();
     create_all(&lab.client).await;
-    // The watching client starts with the member that will die; the others start elsewhere.
+    // The watcher connects to the member that will be killed; the writers connect to another member.
     let watcher = lab.client.beginning_with(1);
     let mut watch = Watch::new(watcher.clone(), Selection::all(Kind::ConfigMap));
     let (mut listed, mut told) = (0, Told::default());
@@ -141,7 +141,7 @@ async fn a_long_list_outlasts_the_history() {
         maps.patch("a-0002", &json!({"data": {"n": number.to_string(), "large": "x".repeat(900_000)}})).await.unwrap();
     }
     let [revision, token] = ["resourceVersion", "continue"].map(|field| first[field].as_str().unwrap());
-    assert_eq!(page(format!("resourceVersion={revision}")).await.0, 410, "the history has moved on");
+    assert_eq!(page(format!("resourceVersion={revision}")).await.0, 410, "the revision should be compacted");
     let (code, second) = page(format!("continue={token}")).await;
     assert_eq!((code, &second["metadata"]["resourceVersion"]), (200, &json!(revision)));
     assert_eq!(

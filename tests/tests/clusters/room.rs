@@ -1,5 +1,5 @@
-//! Tests the room that apiservers take: their memory is bounded by bytes, and not by the number of writes; one that can no
-//! longer write to its disk stops, the others continue, and it comes back when it can write again.
+//! Tests the memory and disk usage of apiservers. Memory is bounded in bytes, regardless of the number of writes. A
+//! member that cannot write to disk stops while the others continue, and rejoins once it can write again.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -12,10 +12,10 @@ use squall_cluster::{MemberName, ProcessState, Role};
 use squall_tests::processes::limit_files;
 use squall_tests::{Lab, wait_for};
 
-/// More than the log of the first second, and far less than everything that is written.
+/// A file size limit above the size of the log after startup, and far below the total that the test writes.
 const LIMIT: u64 = 256 << 10;
 
-/// Creates objects in sequence until the member has stopped; returns those that were acknowledged.
+/// Creates objects one by one until the member stops, and returns the names of the acknowledged objects.
 async fn write_until_stopped(lab: &Lab, member: MemberName, round: usize) -> anyhow::Result<BTreeSet<String>> {
     let api: Api<ConfigMap> = Api::new(lab.client.clone(), "default");
     let mut acknowledged = BTreeSet::new();
@@ -28,7 +28,7 @@ async fn write_until_stopped(lab: &Lab, member: MemberName, round: usize) -> any
             return Ok(acknowledged);
         }
     }
-    anyhow::bail!("{member} runs on after {} writes", acknowledged.len())
+    anyhow::bail!("{member} is still running after {} writes", acknowledged.len())
 }
 
 #[tokio::test]
@@ -46,21 +46,21 @@ async fn a_member_that_cannot_write_stops_and_comes_back() {
         let log = fs::read_to_string(lab.cluster.log(victim)).unwrap();
         assert!(log.contains("raft stopped") && log.contains("File too large"), "{log}");
         lab.cluster.start(victim).unwrap();
-        wait_for("the member to come back", || async { lab.members_agree().await }).await.unwrap();
+        wait_for("the member to rejoin", || async { lab.members_agree().await }).await.unwrap();
     }
     let stored = lab.list(Kind::ConfigMap).await.unwrap();
     let stored: BTreeSet<String> = stored.iter().map(|object| object.meta().name.clone()).collect();
     assert_eq!(acknowledged.difference(&stored).collect::<Vec<_>>(), Vec::<&String>::new());
 }
 
-/// The length of the object, in bytes: nearly as long as it may be.
+/// The size of the object, close to the maximum.
 const BYTES: usize = 900_000;
-/// Entries of the log that its window would keep by count: 2,000.
+/// Far fewer than the 2,000 log entries that a count limit alone would retain.
 const WRITES: usize = 80;
-/// Far below what so many versions take if they are kept, and far above what the store needs.
+/// Far below the memory needed to retain every version, and far above what the store needs.
 const MOST_MIB: f64 = 500.0;
 
-/// While one member is frozen, its leader has to keep what that member lacks, or a snapshot.
+/// While a member is frozen, the leader must retain the entries that the member is missing, or a snapshot.
 #[tokio::test]
 async fn large_objects_are_not_kept_once_for_each_write() {
     let lab = Lab::of(3, 1, 0).await.unwrap();
@@ -82,6 +82,6 @@ async fn large_objects_are_not_kept_once_for_each_write() {
     lab.members_agree().await.unwrap();
     for member in apiservers {
         let peak = lab.cluster.usage(member).unwrap().peak_mib();
-        assert!(peak < MOST_MIB, "{member} had {peak:.0} MiB");
+        assert!(peak < MOST_MIB, "{member} peaked at {peak:.0} MiB");
     }
 }

@@ -1,6 +1,6 @@
-//! Tests apiservers that come and go, and the address that they share.
+//! Tests adding and removing apiservers, and their shared address.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -15,7 +15,7 @@ use squall_tests::{Lab, Rest, Scratch, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 
-/// Creates objects in sequence until `stop`; `written` counts the acknowledged ones.
+/// Creates objects one by one until `stop` is set. `written` counts the acknowledged writes.
 async fn write(client: Client, stop: Arc<AtomicBool>, written: Arc<AtomicU64>) -> anyhow::Result<()> {
     let api: Api<ConfigMap> = Api::new(client, "default");
     while !stop.load(Ordering::Relaxed) {
@@ -44,13 +44,13 @@ async fn all_apiservers_are_replaced_under_load() {
         let added = lab.cluster.add_apiserver().await.unwrap();
         assert_eq!(added.to_string(), format!("apiserver-{}", index + 3));
         let old: MemberName = format!("apiserver-{index}").parse().unwrap();
-        // One of them is dead when it is removed.
+        // One member is already down when it is removed.
         if index == 1 {
             lab.cluster.kill(old).unwrap();
         }
-        // A following client must know the new one before the last old one goes.
+        // The client must discover the new apiserver before the last original one is removed.
         let url = lab.cluster.apiserver_url(added.index);
-        wait_for("the new apiserver to be known", || async {
+        wait_for("the client to discover the new apiserver", || async {
             let known = follower.endpoints();
             holds(known.contains(&url), known)
         })
@@ -58,7 +58,7 @@ async fn all_apiservers_are_replaced_under_load() {
         .unwrap();
         lab.cluster.remove_apiserver(old).await.unwrap();
         let before = written.load(Ordering::Relaxed);
-        wait_for("writes to go on", || async {
+        wait_for("writes to continue", || async {
             let now = written.load(Ordering::Relaxed);
             holds(now > before, now)
         })
@@ -71,7 +71,8 @@ async fn all_apiservers_are_replaced_under_load() {
 
     let names: Vec<String> = lab.cluster.members().into_iter().take(3).map(|member| member.to_string()).collect();
     assert_eq!(names, ["apiserver-3", "apiserver-4", "apiserver-5"]);
-    // Commands find them through the kubeconfig, controllers and kubelets through the kubernetes service.
+    // Commands find the new apiservers through the kubeconfig; controllers and kubelets through the `kubernetes`
+    // Service.
     lab.client = lab.cluster.client().unwrap();
     let stored = lab.list(Kind::ConfigMap).await.unwrap();
     let stored = stored.iter().filter(|object| object.meta().name.starts_with("written-")).count();
@@ -97,7 +98,7 @@ async fn what_cannot_be_added_or_removed_is_said_and_nothing_is_changed() {
         assert_eq!((output.stderr.as_str(), output.code), (expected, 1), "{command}");
     }
 
-    // The new one cannot listen and is removed again; the next one gets another number.
+    // The new apiserver cannot bind its address and is removed again; the next one gets a new index.
     let address = lab.cluster.apiserver_url(1).trim_start_matches("https://").to_owned();
     let taken = std::net::TcpListener::bind(&address).unwrap();
     let output = ctl.run("cluster add apiserver").await.unwrap();
@@ -108,7 +109,7 @@ async fn what_cannot_be_added_or_removed_is_said_and_nothing_is_changed() {
     assert_eq!((output.stdout.as_str(), output.code), ("apiserver-2 added: it has caught up and votes\n", 0));
     let output = ctl.run("cluster status").await.unwrap();
     assert!(output.stdout.contains("apiserver-2") && !output.stdout.contains("apiserver-1"), "{}", output.stdout);
-    // The first one can be removed, and all can be restarted.
+    // The original apiserver can be removed, and the cluster still restarts.
     ctl.succeed("cluster remove apiserver-0").await.unwrap();
     ctl.succeed("get namespaces").await.unwrap();
     lab.cluster.down().unwrap();
@@ -126,14 +127,14 @@ async fn a_removal_that_would_leave_too_few_is_refused() {
     let others: Vec<MemberName> = members.filter(|member| *member != leader).collect();
     lab.cluster.kill(others[0]).unwrap();
     let killed = Instant::now();
-    // It counts as available until it has been silent for a while.
+    // A member counts as available until it has been unresponsive for a few seconds.
     let missed = || async { holds(killed.elapsed() > Duration::from_secs(3), killed.elapsed()) };
-    wait_for("the dead one to be missed", missed).await.unwrap();
+    wait_for("the killed member to count as unavailable", missed).await.unwrap();
     let ctl = lab.ctl().unwrap();
     let output = ctl.run(&format!("cluster remove {}", others[1])).await.unwrap();
     let expected = "error: this removal would leave 2 voters, 1 responding: start the others, or remove them first\n";
     assert_eq!((output.stderr.as_str(), output.code), (expected, 1));
-    // The dead one can be removed, and then the other.
+    // The killed member can be removed, and then the other follower.
     for member in others {
         let output = ctl.run(&format!("cluster remove {member}")).await.unwrap();
         assert_eq!(output.code, 0, "{output:?}");
@@ -141,13 +142,13 @@ async fn a_removal_that_would_leave_too_few_is_refused() {
     ctl.succeed("get namespaces").await.unwrap();
 }
 
-/// Sends a request on a connection of its own.
+/// Sends a request on a new connection and returns the status code.
 async fn request(rest: &Rest) -> anyhow::Result<u16> {
     Ok(rest.send("GET", "/api/v1/namespaces/default", "", &Value::Null).await?.0)
 }
 
 async fn answers(rest: &Rest) {
-    let answer = wait_for("an answer at the one address", || async {
+    let answer = wait_for("a response from the shared address", || async {
         let answer = request(rest).await;
         holds(matches!(answer, Ok(200)), format!("{answer:?}"))
     });
@@ -159,7 +160,8 @@ async fn one_address_answers_as_long_as_an_apiserver_lives() {
     let mut lab = Lab::of(3, 1, 0).await.unwrap();
     let rest = Rest::behind(&lab.cluster.kubeconfig()).unwrap();
     answers(&rest).await;
-    // In the end, none is left that has opened the address: it was handed on.
+    // After the loop, every apiserver that originally opened the address is gone, so the listener must have been handed
+    // over.
     for index in 0..3 {
         let apiserver = MemberName { role: Role::Apiserver, index };
         lab.cluster.kill(apiserver).unwrap();

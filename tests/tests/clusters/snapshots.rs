@@ -24,7 +24,7 @@ async fn a_cluster_begins_with_what_another_had() {
     let status: Value = serde_json::from_str(&status.stdout).unwrap();
     let metadata = fs::metadata(folder.path().join("kept")).unwrap();
     assert_eq!(status["bytes"], metadata.len());
-    // Snapshots and logs have secrets in them.
+    // Snapshots and logs contain Secrets.
     assert_eq!(metadata.permissions().mode() & 0o777, 0o600);
     let data = folder.path().join(".squall/data/apiserver-0/log");
     for file in fs::read_dir(data).unwrap() {
@@ -32,7 +32,7 @@ async fn a_cluster_begins_with_what_another_had() {
     }
     assert_eq!(status["members"].as_object().unwrap().len(), 1);
 
-    // Its addresses are in use as long as the first cluster runs.
+    // The snapshot's addresses are in use while the original cluster runs.
     let output = ctl.run("snapshot restore kept --dir again").await.unwrap();
     assert_eq!(output.code, 1);
     assert!(output.stderr.contains("stop that cluster first: the addresses 127."), "{}", output.stderr);
@@ -48,7 +48,7 @@ async fn a_cluster_begins_with_what_another_had() {
     let output = ctl.run(&format!("rollout status deployment kubia {again}")).await.unwrap();
     assert!(output.stdout.ends_with("deployment \"kubia\" successfully rolled out\n"), "{output:?}");
     assert_eq!(ctl.run(&format!("get service kubia -o json {again}")).await.unwrap().stdout, service);
-    // Three apiservers continue from it together.
+    // The three restored apiservers accept writes.
     let output = ctl.run(&format!("scale deployment kubia --replicas=2 {again}")).await.unwrap();
     assert_eq!(output.code, 0, "{output:?}");
     ctl.succeed(&format!("rollout status deployment kubia {again}")).await.unwrap();

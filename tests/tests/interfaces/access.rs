@@ -1,6 +1,7 @@
-//! Stored roles and bindings: they are enforced, nobody gives more than they have, and reviews tell of them.
+//! Tests RBAC: roles and bindings are enforced, privilege escalation is prevented, and access reviews report the
+//! result.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::{Value, json};
 use squall_api::rbac::v1::ClusterRole;
@@ -12,7 +13,7 @@ const ROLES: &str = "/apis/rbac.authorization.k8s.io/v1/namespaces/default/roles
 const BINDINGS: &str = "/apis/rbac.authorization.k8s.io/v1/namespaces/default/rolebindings";
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
-/// Somebody who asks.
+/// A REST client that acts as one user.
 struct Asker(Raw);
 
 impl Asker {
@@ -32,12 +33,12 @@ impl Asker {
 async fn askers(lab: &Lab) -> (Asker, Asker) {
     let raw = Raw::of(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
     let eve = raw.with_line("Impersonate-User: eve");
-    // The controller-manager joins the rules of the first roles: those of view are in edit, and those of edit in admin.
+    // Wait for the controller-manager to aggregate the default roles: `view` into `edit`, and `edit` into `admin`.
     let joined = wait_for("the rules of the role admin", || async {
         let roles = Api::<ClusterRole>::new(lab.client.clone(), "");
         let role = roles.get("admin").await.map_err(|error| error.to_string())?;
         let has_all = role.rules.iter().any(|rule| rule.resources.iter().any(|resource| resource == "pods/log"));
-        if has_all { Ok(()) } else { Err(format!("it has {:?}", role.rules)) }
+        if has_all { Ok(()) } else { Err(format!("the rules are {:?}", role.rules)) }
     });
     joined.await.unwrap();
     (Asker(raw), Asker(eve))
@@ -54,9 +55,9 @@ async fn a_binding_gives_its_rights_and_takes_them_with_it() {
     let (admin, eve) = askers(&lab).await;
     assert_eq!(eve.get(MAPS).await, 403);
     assert_eq!(admin.ask("POST", BINDINGS, &binding("b", "ClusterRole", "view")).await.0, 201);
-    // Each member knows it soon; this one has written it.
+    // The apiserver updates its RBAC state asynchronously.
     let seen =
-        wait_for("the right to list", || async { if eve.get(MAPS).await == 200 { Ok(()) } else { Err("refused") } });
+        wait_for("the right to list", || async { if eve.get(MAPS).await == 200 { Ok(()) } else { Err("forbidden") } });
     seen.await.unwrap();
     for (method, path, body) in [
         ("GET", "/api/v1/namespaces/default/secrets".to_owned(), Value::Null),
@@ -68,11 +69,11 @@ async fn a_binding_gives_its_rights_and_takes_them_with_it() {
         assert_eq!(eve.ask(method, &path, &body).await.0, 403, "{method} {path}");
     }
     assert_eq!(admin.ask("DELETE", &format!("{BINDINGS}/b"), &Value::Null).await.0, 200);
-    let gone = wait_for("the refusal", || async { if eve.get(MAPS).await == 403 { Ok(()) } else { Err("allowed") } });
+    let gone = wait_for("the right to be revoked", || async { if eve.get(MAPS).await == 403 { Ok(()) } else { Err("allowed") } });
     gone.await.unwrap();
 }
 
-/// Whoever acts as another one has the rights of that one alone.
+/// An impersonating user has only the rights of the impersonated user.
 #[tokio::test]
 async fn a_right_to_impersonate_names_whom() {
     let lab = Lab::of(1, 1, 0).await.unwrap();
@@ -99,7 +100,7 @@ async fn a_right_to_impersonate_names_whom() {
     assert_eq!((code("").await, others), (403, (200, 403)));
 }
 
-/// Kubernetes: whoever may only change objects creates none by an apply or an update.
+/// As in Kubernetes, a user who may only update objects cannot create one with an apply or an update.
 #[tokio::test]
 async fn a_change_that_creates_needs_the_right_to_create() {
     let lab = Lab::of(1, 1, 0).await.unwrap();
@@ -129,7 +130,7 @@ async fn nobody_gives_what_they_do_not_have() {
         json!({"apiVersion": "rbac.authorization.k8s.io/v1", "kind": "Role", "metadata": {"name": name},
             "rules": [{"apiGroups": [""], "resources": [resource], "verbs": ["get", "delete"]}]})
     };
-    assert_eq!(eve.ask("POST", ROLES, &role("pods", "own")).await.0, 201, "an admin of a namespace makes roles");
+    assert_eq!(eve.ask("POST", ROLES, &role("pods", "own")).await.0, 201, "a namespace admin can create roles");
     for (method, path, body) in [
         ("POST", ROLES.to_owned(), role("nodes", "more")),
         ("PUT", format!("{ROLES}/own"), role("nodes", "own")),
@@ -142,13 +143,13 @@ async fn nobody_gives_what_they_do_not_have() {
         assert_eq!(code, 403, "{method} {path}: {refused}");
         assert!(message.contains("is attempting to grant RBAC permissions not currently held:\n{"), "{message}");
     }
-    // A role that does not exist yet could become a strong one.
+    // Binding a role that does not exist is rejected, because the role could later be created with more rights.
     assert_eq!(eve.ask("POST", BINDINGS, &binding("c", "ClusterRole", "not-yet")).await.0, 404);
     assert_eq!(eve.ask("POST", BINDINGS, &binding("c", "ClusterRole", "edit")).await.0, 201);
     assert_eq!(admin.ask("POST", ROLES, &role("nodes", "more")).await.0, 201);
 }
 
-/// A label makes a role a part of another one: whoever may only write roles cannot lend themselves an administrator's.
+/// A label aggregates one role into another. A user who may only edit roles must not gain admin rights that way.
 #[tokio::test]
 async fn nobody_lends_themselves_a_role_by_its_label() {
     let lab = Lab::of(1, 1, 0).await.unwrap();
@@ -167,7 +168,7 @@ async fn nobody_lends_themselves_a_role_by_its_label() {
     assert_eq!(code, 403, "{refused}");
 }
 
-/// Kubernetes: a namespace is in itself.
+/// As in Kubernetes, a Namespace object is authorized as if it were inside that namespace.
 #[tokio::test]
 async fn a_binding_in_a_namespace_permits_to_read_it() {
     let lab = Lab::of(1, 1, 0).await.unwrap();
@@ -197,14 +198,14 @@ async fn reviews_tell_who_may_do_what_and_why() {
     let local = review("namespaces/default/localsubjectaccessreviews");
     assert_eq!(admin.ask("POST", &local, &asked("list", "default")).await.1["status"]["allowed"], true);
     assert_eq!(admin.ask("POST", &local, &asked("list", "kube-system")).await.0, 400);
-    assert_eq!(eve.ask("POST", &others, &asked("list", "default")).await.0, 403, "not everybody asks about others");
+    assert_eq!(eve.ask("POST", &others, &asked("list", "default")).await.0, 403, "eve cannot review other users");
     let rules = review("selfsubjectrulesreviews");
     let (_, answer) = eve.ask("POST", &rules, &json!({"spec": {"namespace": "default"}})).await;
     let shown = answer["status"]["resourceRules"].to_string();
     assert!(shown.contains("endpointslices") && !shown.contains("secrets"), "{shown}");
 
     let ctl = lab.ctl().unwrap();
-    assert_eq!(ctl.run("auth can-i bind clusterroles").await.unwrap().stdout, "yes\n", "an administrator may");
+    assert_eq!(ctl.run("auth can-i bind clusterroles").await.unwrap().stdout, "yes\n", "an administrator can bind roles");
     let list = ctl.run("auth can-i --list").await.unwrap().stdout;
     assert!(list.starts_with("Resources") && list.contains("*.*"), "{list}");
 }

@@ -1,4 +1,4 @@
-//! Tests bad input: a clear error, kubectl's exit code, and nothing half done.
+//! Tests that bad input yields a clear error, kubectl's exit code, and no partial changes.
 
 use std::fs;
 use std::net::TcpListener;
@@ -135,7 +135,7 @@ async fn bad_input_gets_kubectls_words_and_changes_nothing() {
         assert_eq!(output.stdout, "", "{command}");
     }
     assert_eq!(lab.list(Kind::Deployment).await.unwrap(), []);
-    assert_eq!(lab.list(Kind::Service).await.unwrap().len(), 1, "the kubernetes service alone");
+    assert_eq!(lab.list(Kind::Service).await.unwrap().len(), 1, "only the kubernetes Service should exist");
 }
 
 #[tokio::test]
@@ -150,7 +150,7 @@ async fn what_every_cluster_has_cannot_be_deleted_or_comes_back() {
     let get = "get service kubernetes -o json";
     let before = ctl.run(get).await.unwrap().stdout;
     ctl.succeed("delete service kubernetes").await.unwrap();
-    wait_for("the service to come back", || async {
+    wait_for("the Service to be recreated", || async {
         let after = ctl.run(get).await.map_err(|error| error.to_string())?;
         holds(after.code == 0 && after.stdout != before, format!("{after:?}"))
     })
@@ -202,7 +202,7 @@ async fn verbs_agree_on_the_cluster_in_a_subfolder() {
         assert_eq!((above.code, above.stdout), (below.code, below.stdout), "{same}");
     }
     assert_eq!(running(&ctl).await.unwrap(), running(&sub).await.unwrap());
-    // Nobody loses a cluster for being in the wrong folder.
+    // Running the command from a subdirectory must not delete the cluster by accident.
     let refused = sub.run("cluster down --delete").await.unwrap();
     assert_eq!(refused.code, 1);
     assert!(refused.stderr.contains(&format!("to delete it, add --dir {whole}")), "{refused:?}");
@@ -210,7 +210,7 @@ async fn verbs_agree_on_the_cluster_in_a_subfolder() {
     assert!(!folder.path().join(".squall").exists());
 }
 
-/// Invalid options of a cluster, and their errors.
+/// Invalid `cluster up` options and their errors.
 const BAD_OPTIONS: &[(&str, &str)] = &[
     ("cluster up --apiservers 0", "a cluster has 1 to 9 apiservers, not 0"),
     ("cluster up --controller-managers 999", "a cluster has 1 to 9 controller-managers, not 999"),

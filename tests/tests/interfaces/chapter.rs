@@ -1,9 +1,8 @@
-//! Tests the chapter, command by command: runs the tour in `docs/` and compares its output; likewise the transcripts in
-//! `tests/ctl`.
+//! Runs the tour in `docs/` and the transcripts in `tests/ctl`, and compares the output of each command.
 //!
 //! `UPDATE_TRANSCRIPTS=1` rewrites both.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::path::{Path, PathBuf};
 
@@ -19,7 +18,7 @@ fn is_update() -> bool {
     std::env::var_os("UPDATE_TRANSCRIPTS").is_some()
 }
 
-/// Returns a folder with the chapter's manifests at their path in the project.
+/// Returns a directory with a copy of `examples/chapter` at the same relative path.
 fn folder_with_manifests() -> Scratch {
     let (scratch, _) = Scratch::new().unwrap();
     let folder = scratch.path().join("examples/chapter");
@@ -37,7 +36,7 @@ fn shell(lab: &Lab, folder: &Path) -> Shell {
 
 fn same(name: &str, expected: &str, printed: &str, whole: &str) {
     let first = expected.lines().zip(printed.lines()).find(|(expected, printed)| expected != printed);
-    assert!(expected == printed, "{name} differs, first in {first:#?}\nnow it would be:\n{whole}");
+    assert!(expected == printed, "{name} differs, first in {first:#?}\nactual output:\n{whole}");
 }
 
 #[tokio::test]
@@ -48,7 +47,7 @@ async fn the_tour_is_as_it_says() {
     assert_eq!(curl.code, 0, "the tour needs curl, which is not installed here");
     let file = root().join("docs/tour.md");
     let page = Page::parse(&std::fs::read_to_string(&file).unwrap());
-    assert!(page.commands().len() > 50, "the tour has commands");
+    assert!(page.commands().len() > 50, "too few commands found in the tour");
     let now = page.play(&shell).await.unwrap();
     if is_update() {
         std::fs::write(&file, now.text()).unwrap();
@@ -57,7 +56,7 @@ async fn the_tour_is_as_it_says() {
     same("the tour", &page.compared().unwrap(), &now.compared().unwrap(), &now.text());
 }
 
-/// The same tour in another language has the same commands in the same order, with the same output.
+/// The Korean translation must have the same commands, in the same order, with the same output.
 #[test]
 fn the_tour_in_korean_is_the_same_tour() {
     let read = |name: &str| Page::parse(&std::fs::read_to_string(root().join("docs").join(name)).unwrap());

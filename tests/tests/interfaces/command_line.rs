@@ -1,4 +1,4 @@
-//! Tests `ctl` with closed pipes, terminals, no cluster, a cluster without a quorum, Ctrl-C.
+//! Tests `ctl` with closed pipes, terminals, Ctrl-C, and a cluster that is down or has no quorum.
 
 use squall_tests::{Lab, holds, wait_for};
 use tokio::io::{AsyncBufReadExt, BufReader};
@@ -34,22 +34,22 @@ async fn pipes_terminals_and_interruptions_end_between_lines() {
     lab.rolled_out("kubia").await.unwrap();
     let ctl = lab.ctl().unwrap();
     let shell = ctl.shell(&lab.cluster.kubeconfig());
-    // A reader that closes the pipe is no failure.
+    // A reader that closes the pipe is not an error.
     let piped = shell.run("set -o pipefail; ctl get po,rs,deploy -o yaml | head -1").await.unwrap();
     assert_eq!((piped.code, piped.stdout.as_str(), piped.stderr.as_str()), (0, "apiVersion: v1\n", ""));
     let watched = shell.run("ctl get po -w | head -2 | wc -l").await.unwrap();
     assert_eq!(watched.stdout, "2\n");
-    // Not even one that closes it before there is any output.
+    // The same holds if the pipe is closed before there is any output.
     for command in ["get po --watch-only", "events --watch --for=pod/nosuch", "logs --follow deploy/kubia"] {
         let unread = shell.run(&format!("ctl {command} | true")).await.unwrap();
         assert_eq!(unread.code, 0, "{command}: {unread:?}");
     }
-    // Colors appear only on a terminal, and only if they are wanted.
+    // Output that is not a terminal has no colors.
     for command in ["ctl --help", "ctl get po", "ctl rollout status deployment kubia", "NO_COLOR=1 ctl frobnicate"] {
         let output = shell.run(command).await.unwrap();
         assert!(!format!("{}{}", output.stdout, output.stderr).contains('\u{1b}'), "{command}");
     }
-    // Ctrl-C ends a watch after a complete line.
+    // Ctrl-C stops a watch at a line boundary.
     let mut child = ctl.start("get po -w").unwrap();
     let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
     for _ in 0..4 {
@@ -99,7 +99,7 @@ async fn requests_are_logged_when_asked_for() {
     let bodies = ctl.run("scale deploy kubia --replicas=2 -v 8").await.unwrap();
     let patch = "Request Body: {\"spec\":{\"replicas\":2}}";
     assert!(bodies.stderr.contains(patch) && bodies.stderr.contains("Response Body: {"), "{bodies:?}");
-    wait_for("the change", || async {
+    wait_for("the Deployment to scale", || async {
         let status = lab.deployments().get("kubia").await.unwrap().status;
         holds(status.replicas == 2, status.replicas)
     })

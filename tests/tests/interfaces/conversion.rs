@@ -1,6 +1,6 @@
-//! A custom kind whose versions have different fields: a service of the user's converts.
+//! Tests conversion webhooks, with a custom kind whose versions have different fields.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -11,7 +11,7 @@ use squall_tests::{Lab, Rest, Webhook, wait_for};
 const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const JSON: &str = "application/json";
 
-/// Answers a review: converts `spec.host` and `spec.port` of v1 to `spec.address` of v2, and back.
+/// Handles a ConversionReview: converts `spec.host` and `spec.port` in v1 to `spec.address` in v2, and back.
 fn answer(review: &Value, refuses: bool) -> String {
     let asked = &review["request"];
     let version = asked["desiredAPIVersion"].as_str().unwrap();
@@ -76,7 +76,7 @@ async fn each_version_is_read_and_written_and_watched() {
     });
     served.await.unwrap();
     let server = |version: &str, name: &str, spec: Value| json!({"apiVersion": format!("example.com/{version}"), "kind": "Server", "metadata": {"name": name}, "spec": spec});
-    // Created in one version, and read in the other.
+    // Create in one version and read in the other.
     let (code, made) = ask("POST", &path("v2", ""), JSON, &server("v2", "a", json!({"address": "a:80"}))).await;
     assert_eq!(
         (code, &made["apiVersion"], &made["spec"]),
@@ -85,7 +85,7 @@ async fn each_version_is_read_and_written_and_watched() {
     let (_, read) = ask("GET", &path("v1", "/a"), "", &Value::Null).await;
     assert_eq!(read["spec"], json!({"host": "a", "port": 80}));
     assert_eq!(ask("POST", &path("v1", ""), JSON, &server("v1", "b", json!({"host": "b", "port": 81}))).await.0, 201);
-    // Laid out, a list comes in one piece.
+    // With `pretty=true`, the list is not streamed.
     let (_, all) = ask("GET", &path("v2", "?pretty=true"), "", &Value::Null).await;
     assert!(all["items"].is_array(), "{all}");
     let specs: Vec<&Value> = all["items"].as_array().unwrap().iter().map(|item| &item["spec"]).collect();
@@ -94,7 +94,7 @@ async fn each_version_is_read_and_written_and_watched() {
         (Some("example.com/v2"), vec![&json!({"address": "a:80"}), &json!({"address": "b:81"})])
     );
 
-    // Changed in each way, in the version that is not stored.
+    // Use each kind of update on the version that is not the storage version.
     let merge = json!({"spec": {"address": "c:82"}});
     let (code, patched) = ask("PATCH", &path("v2", "/a"), "application/merge-patch+json", &merge).await;
     assert_eq!((code, &patched["spec"]), (200, &merge["spec"]));
@@ -127,11 +127,11 @@ async fn each_version_is_read_and_written_and_watched() {
         code == 500 && message.contains("conversion webhook for example.com/v1, Kind=Server failed: not today"),
         "{code} {failed}"
     );
-    assert_eq!(ask("GET", &path("v1", "/a"), "", &Value::Null).await.0, 200, "the stored version needs no service");
+    assert_eq!(ask("GET", &path("v1", "/a"), "", &Value::Null).await.0, 200, "reading the storage version needs no webhook");
     the_stored_version_changes(&rest, &refuses).await;
 }
 
-/// What is stored in v1 stays whole when v2 becomes the stored version, and moves there by its next write.
+/// Objects stored as v1 remain readable when v2 becomes the storage version, and migrate on their next write.
 async fn the_stored_version_changes(rest: &Rest, refuses: &AtomicBool) {
     let ask =
         async |method: &str, path: &str, kind: &str, body: &Value| rest.send(method, path, kind, body).await.unwrap();
@@ -143,7 +143,7 @@ async fn the_stored_version_changes(rest: &Rest, refuses: &AtomicBool) {
     let (code, changed) = ask("PATCH", &definition, "application/json-patch+json", &change).await;
     assert_eq!((code, &changed["status"]["storedVersions"]), (200, &json!(["v1", "v2"])), "{changed}");
 
-    // The service still refuses.
+    // The webhook is still failing.
     assert_eq!(get("v1", "/b").await.1["spec"], json!({"host": "b", "port": 81}));
     assert_eq!(get("v2", "/b").await.0, 500);
     refuses.store(false, Ordering::Relaxed);
@@ -155,7 +155,7 @@ async fn the_stored_version_changes(rest: &Rest, refuses: &AtomicBool) {
     let label = json!({"metadata": {"labels": {"app": "a"}}});
     let (code, labelled) = ask("PATCH", &path("v2", "/a"), "application/merge-patch+json", &label).await;
     assert_eq!((code, &labelled["spec"]), (200, &json!({"address": "f:85"})), "{labelled}");
-    // Kubernetes: a write that changes nothing moves the object, too.
+    // As in Kubernetes, even a no-op write migrates the object.
     let (code, written) = ask("PUT", &path("v2", "/b"), JSON, &read).await;
     assert_eq!((code, &written["spec"]), (200, &read["spec"]));
     assert_ne!(written["metadata"]["resourceVersion"], read["metadata"]["resourceVersion"]);
@@ -165,5 +165,5 @@ async fn the_stored_version_changes(rest: &Rest, refuses: &AtomicBool) {
 
     refuses.store(true, Ordering::Relaxed);
     let codes = [get("v2", "/a").await.0, get("v2", "/b").await.0, get("v1", "/b").await.0, get("v1", "/new").await.0];
-    assert_eq!(codes, [200, 200, 500, 200], "each is stored in the version of its last write");
+    assert_eq!(codes, [200, 200, 500, 200], "each object is stored in the version of its last write");
 }

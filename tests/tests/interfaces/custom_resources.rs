@@ -1,6 +1,6 @@
-//! Kinds that users define: served by every member as long as they are defined, by the rules of their definition.
+//! Tests custom resources: every member serves them while their CRD exists, and enforces its schema.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::path::Path;
@@ -37,14 +37,14 @@ fn widget(name: &str, spec: &Value) -> Value {
     json!({"apiVersion": "example.com/v1", "kind": "Widget", "metadata": {"name": name}, "spec": spec})
 }
 
-/// An apiserver over REST that serves widgets.
+/// A REST client for a cluster in which the Widget CRD is installed.
 struct Widgets(Rest);
 
 impl Widgets {
     async fn of(lab: &Lab) -> Self {
         let rest = Self(Rest::of(lab).unwrap());
         assert_eq!(rest.ask("POST", DEFINITIONS, &definition()).await.0, 201);
-        let served = wait_for("the kind", || async {
+        let served = wait_for("the kind to be served", || async {
             match rest.ask("GET", WIDGETS, &Value::Null).await {
                 (200, _) => Ok(()),
                 (code, answer) => Err(format!("{code} {answer}")),
@@ -72,7 +72,7 @@ async fn objects_follow_the_rules_of_their_definition() {
     let lab = Lab::of(3, 1, 0).await.unwrap();
     let rest = Widgets::of(&lab).await;
     let (code, made) = rest.ask("POST", WIDGETS, &widget("a", &json!({"color": "red", "unknown": 1}))).await;
-    assert_eq!((code, &made["spec"]), (201, &json!({"color": "red", "replicas": 1})), "pruned and filled in");
+    assert_eq!((code, &made["spec"]), (201, &json!({"color": "red", "replicas": 1})), "pruned and defaulted");
     for (spec, expected) in [
         (json!({}), "spec.color: Required value"),
         (json!({"color": "green"}), "spec.color: Unsupported value: \"green\": supported values: \"red\", \"blue\""),
@@ -150,7 +150,7 @@ async fn a_change_of_the_schema_holds_from_then_on_and_what_no_longer_fits_can_b
     ]);
     let definition = format!("{DEFINITIONS}/widgets.example.com");
     assert_eq!(rest.send("PATCH", &definition, "application/json-patch+json", &stricter).await.0, 200);
-    // No member takes an object by the schema of before, whichever it is.
+    // No member accepts an object under the old schema.
     for name in ["b", "c", "d", "e"] {
         let (code, refused) = rest.ask("POST", WIDGETS, &widget(name, &json!({"color": "red", "replicas": 6}))).await;
         assert_eq!(code, 422, "{refused}");
@@ -161,7 +161,7 @@ async fn a_change_of_the_schema_holds_from_then_on_and_what_no_longer_fits_can_b
     assert_eq!(
         rest.send("PATCH", &one, MERGE, &json!({"spec": {"color": "blue"}})).await.0,
         200,
-        "it changes elsewhere"
+        "other fields can still be updated"
     );
     assert_eq!(rest.send("PATCH", &one, MERGE, &json!({"spec": {"replicas": 7}})).await.0, 422);
     assert_eq!(rest.send("PATCH", &one, MERGE, &json!({"spec": {"replicas": 5}})).await.0, 200);
@@ -191,7 +191,7 @@ async fn definitions_are_checked_and_their_names_are_theirs_alone() {
     let (code, refused) =
         rest.ask("POST", DEFINITIONS, &json!({"metadata": {"name": "x"}, "spec": other["spec"]})).await;
     assert!(code == 422 && message(&refused).contains("must be spec.names.plural+\".\"+spec.group"), "{refused}");
-    // A kind with the name of a built-in one would share its place in the store.
+    // A custom kind with the name of a built-in kind would share its keys in the store.
     let mut lease = definition();
     lease["metadata"] = json!({"name": "leases.coordination.k8s.io",
         "annotations": {"api-approved.kubernetes.io": "https://example.com"}});
@@ -211,7 +211,7 @@ async fn definitions_are_checked_and_their_names_are_theirs_alone() {
     });
     conflict.await.unwrap();
     let (code, _) = rest.ask("GET", "/apis/example.com/v1/wodgets", &Value::Null).await;
-    assert_eq!(code, 404, "a kind without its names is not served");
+    assert_eq!(code, 404, "a kind whose names are not accepted is not served");
 
     let versions = json!({"spec": {"versions": [{"name": "v2", "served": true, "storage": true,
         "schema": {"openAPIV3Schema": {"type": "object"}}}]}});
@@ -222,7 +222,7 @@ async fn definitions_are_checked_and_their_names_are_theirs_alone() {
     );
 }
 
-/// The whole life of a kind, as a user of `ctl` sees it.
+/// Exercises a custom kind through the `ctl` commands.
 async fn lives(ctl: &Ctl) {
     ctl.succeed("apply -f widgets.yaml").await.unwrap();
     ctl.succeed("wait --for=condition=Established crd/widgets.example.com").await.unwrap();
@@ -265,13 +265,13 @@ async fn a_kind_comes_and_goes_with_its_objects_and_what_they_own() {
     let owned = json!({"metadata": {"ownerReferences": owner}}).to_string().replace(' ', "");
     ctl.succeed(&format!("patch configmap owned -p {owned}")).await.unwrap();
     ctl.succeed("delete widget a").await.unwrap();
-    let collected = wait_for("what it owned to go", || async {
+    let collected = wait_for("the dependent to be collected", || async {
         let left = ctl.run("get configmap owned").await.unwrap();
         if left.stderr.contains("NotFound") { Ok(()) } else { Err(format!("{left:?}")) }
     });
     collected.await.unwrap();
 
-    // A namespace takes them with it, and so does the definition.
+    // Deleting the namespace deletes the objects, and so does deleting the CRD.
     ctl.succeed("create namespace shop").await.unwrap();
     ctl.succeed("apply -n shop -f widget.yaml").await.unwrap();
     ctl.succeed("delete namespace shop").await.unwrap();
@@ -282,14 +282,14 @@ async fn a_kind_comes_and_goes_with_its_objects_and_what_they_own() {
     assert!(unknown.stderr.contains("the server doesn't have a resource type \"widgets\""), "{unknown:?}");
     ctl.succeed("apply -f widgets.yaml").await.unwrap();
     ctl.succeed("wait --for=condition=Established crd/widgets.example.com").await.unwrap();
-    assert_eq!(ctl.succeed("get widgets -A").await.unwrap().stdout, "", "it begins anew");
+    assert_eq!(ctl.succeed("get widgets -A").await.unwrap().stdout, "", "the recreated kind has no objects");
 }
 
 const OPERATORS: usize = 15;
 
-/// Fifteen operators that many people install bring their kind, their account and their rights: `ctl apply` takes them, and
-/// so does kubectl with server-side apply. `tests/operators.yaml` has the names, parts and columns of their published
-/// definitions, with schemas that are much smaller.
+/// Both `ctl apply` and kubectl's server-side apply accept the CRDs, service accounts and RBAC rules of fifteen popular
+/// operators. `tests/operators.yaml` has the names, subresources and columns of their published CRDs, with much smaller
+/// schemas.
 #[tokio::test]
 async fn what_operators_bring_is_taken_by_ctl_and_by_kubectl() {
     let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("operators.yaml");
@@ -299,7 +299,7 @@ async fn what_operators_bring_is_taken_by_ctl_and_by_kubectl() {
     let applied = ctl.succeed(&format!("apply -f {files}")).await.unwrap().stdout;
     assert_eq!(applied.lines().filter(|line| line.ends_with(" created")).count(), 4 * OPERATORS, "{applied}");
     ctl.succeed("wait --for=condition=Established crd --all").await.unwrap();
-    // An account may do what its operator's role says, and no more.
+    // A service account has exactly the rights of its operator's role.
     let own = lab.cluster.folder().join("keda.kubeconfig");
     fs::write(&own, ctl.succeed("create token keda -o kubeconfig").await.unwrap().stdout).unwrap();
     let can = async |what: &str| {

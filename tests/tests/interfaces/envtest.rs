@@ -1,6 +1,7 @@
-//! Squall in the place of envtest's programs: it is started, asked and ended as controller-runtime does it.
+//! Tests Squall as a replacement for envtest's binaries, started, queried and stopped the way controller-runtime does
+//! it.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::net::TcpListener;
 use std::path::Path;
@@ -14,10 +15,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::process::{Child, Command};
 
-/// A suite: its certificates, the programs that it has started, and `kubectl`.
+/// An emulated envtest suite: its certificates, its processes and a client.
 struct Suite {
     folder: TempDir,
-    /// A shell: what it starts is orphaned when it is killed.
+    /// The shell that starts the binaries. Killing it orphans them.
     parent: Child,
     kubectl: Ctl,
 }
@@ -26,7 +27,7 @@ fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
-/// Writes certificates as envtest does: one authority for the server, and another for its clients.
+/// Writes certificates as envtest does: one CA for the server and another for the clients.
 fn certificates(folder: &Path) {
     let [servers, clients] = ["servers", "clients"].map(|name| {
         let folder = folder.join(name);
@@ -98,7 +99,7 @@ impl Suite {
             let found = self.kubectl.run(words).await.unwrap();
             holds(found.stderr.contains("not found"), found)
         };
-        wait_for("its end", look).await.unwrap();
+        wait_for("the object to be deleted", look).await.unwrap();
     }
 }
 
@@ -120,21 +121,21 @@ async fn a_suite_has_the_api_and_nothing_that_acts() {
     let all: Value =
         serde_json::from_str(&suite.succeed("get pods,configmaps,serviceaccounts -n mine -o json").await).unwrap();
     let names: Vec<&Value> = all["items"].as_array().unwrap().iter().map(|item| &item["metadata"]["name"]).collect();
-    assert_eq!(names, ["alone"], "what nobody but the suite creates");
-    // The suite plays the controllers' part.
+    assert_eq!(names, ["alone"], "only the suite creates objects");
+    // The suite itself acts as the controllers.
     let status = r#"{"status":{"replicas":1,"readyReplicas":1}}"#;
     suite.succeed(&format!("patch deployment web -n mine --subresource=status --type=merge -p {status}")).await;
     suite.succeed("delete namespace mine --wait=false").await;
     assert_eq!(suite.succeed("get namespace mine -o jsonpath={.status.phase}").await, "Terminating");
-    // Another user, whom the suite's authority vouches for.
+    // Another user with a certificate from the suite's CA.
     let eve = suite.folder.path().join("eve").display().to_string();
     let refused = suite.kubectl.run(&format!("get pods --kubeconfig {eve}")).await.unwrap();
     assert!(refused.stderr.contains(r#"User "eve" cannot list resource "pods""#), "{refused:?}");
 
-    // The suite is killed, and can end nothing.
+    // Kill the suite so that it cannot clean up; the cluster must exit by itself.
     suite.parent.kill().await.unwrap();
     let left = suite.folder.path().join("certs/squall");
-    wait_for("the end of the cluster", || async { holds(!left.exists(), &left) }).await.unwrap();
+    wait_for("the cluster to be removed", || async { holds(!left.exists(), &left) }).await.unwrap();
 }
 
 #[tokio::test]

@@ -1,7 +1,7 @@
-//! Sends the table of rules in CEL (`api/tests/expressions.jsonl`) to a real apiserver, over REST and over gRPC: each
-//! definition, and each object of one that is accepted.
+//! Sends the CEL validation cases (`api/tests/expressions.jsonl`) to a real apiserver over REST and gRPC: each CRD and,
+//! if the CRD is accepted, its object.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::BTreeSet;
 
@@ -15,20 +15,20 @@ use squall_tests::{Lab, Rest, wait_for};
 const CASES: &str = include_str!("../../../crates/api/tests/expressions.jsonl");
 const DEFINITIONS: &str = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 
-/// A rule in a schema, and an object that it judges.
+/// A CRD with a validation rule, and an object to validate.
 struct Case {
     kind: Kind,
     definition: Value,
     object: Option<Value>,
-    /// The errors of the definition, or else of the object.
+    /// The expected errors for the CRD or, if the CRD is valid, for the object.
     errors: Vec<String>,
 }
 
-/// Returns the cases without an old value; each has a kind of its own.
+/// Returns the cases that have no old value. Each case gets its own kind.
 fn cases() -> Vec<Case> {
     let mut lines = CASES.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
     let common = lines.next().unwrap();
-    // Each kind has a name of its own here, so that rules about the name cannot hold.
+    // Skip rules about the kind name, because each case has a different name here.
     let new = lines.filter(|case| case.get("old").is_none() && !case.to_string().contains("self.kind ==")).enumerate();
     new.map(|(number, case)| {
         let mut schema = case.get("schema").cloned().unwrap_or_default();
@@ -63,19 +63,21 @@ fn cases() -> Vec<Case> {
     .collect()
 }
 
-/// The fields that errors name.
+/// Returns the field paths in the causes of an error.
 fn fields(status: &Status) -> BTreeSet<String> {
     let causes = status.details.iter().flat_map(|details| &details.causes);
     causes.map(|cause| cause.field.clone()).collect()
 }
 
-/// Whether an answer names the fields that Kubernetes names. Their texts are compared in `api/tests/expressions.rs`.
+/// Returns whether a response names the same fields as Kubernetes. The messages are compared in
+/// `api/tests/expressions.rs`.
 fn agrees(code: i32, status: &Status, errors: &[String]) -> bool {
     let wanted: BTreeSet<String> =
         errors.iter().filter_map(|error| error.split_once(": ")).map(|(field, _)| field.to_owned()).collect();
     match errors.is_empty() {
         true => (200..300).contains(&code),
-        // The one version's schema has this place in answers, and Kubernetes' validator calls it by the older one.
+        // Responses use the versioned schema path, whereas Kubernetes' validator uses the legacy `spec.validation`
+        // path.
         false => code == 422 && fields(status).iter().map(|field| older(field)).collect::<BTreeSet<_>>() == wanted,
     }
 }
@@ -112,10 +114,10 @@ async fn rules_are_judged_over_rest_and_grpc() {
             wrong.push(format!("definition over gRPC, expected {errors:#?}"));
         }
     }
-    assert!(served.len() > 250, "only {} rules can be played", served.len());
+    assert!(served.len() > 250, "only {} rules were accepted", served.len());
     for Case { kind, object, errors, .. } in served.iter().filter(|case| case.object.is_some()) {
         let path = format!("/apis/example.com/v1/{}", kind.info().plural);
-        let known = wait_for("the kind", || async {
+        let known = wait_for("the kind to be served", || async {
             match rest.send("GET", &path, "", &Value::Null).await.unwrap() {
                 (200, _) => Ok(()),
                 (code, answer) => Err(format!("{code} {answer}")),

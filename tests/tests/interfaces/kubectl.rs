@@ -1,6 +1,6 @@
-//! Tests real kubectl against a cluster: it prints what it prints against Kubernetes.
+//! Tests that real kubectl prints the same output against Squall as against Kubernetes.
 //!
-//! The transcripts in `tests/kubectl` are run as they are; `UPDATE_TRANSCRIPTS=1` rewrites them.
+//! The expected output is in the transcripts in `tests/kubectl`; `UPDATE_TRANSCRIPTS=1` rewrites them.
 
 #![expect(clippy::unwrap_used, clippy::print_stderr, reason = "a test ends where it fails, and says what it skips")]
 
@@ -10,14 +10,14 @@ use squall_tests::kubectl::Kubectl;
 use squall_tests::transcript::Transcript;
 use squall_tests::{Lab, Scratch};
 
-/// The kubectl version of the transcripts.
+/// The kubectl version that the transcripts were recorded with.
 const WRITTEN_WITH: &str = "1.36";
 
 fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
 }
 
-/// Returns a folder with the chapter's manifests.
+/// Returns a directory with a copy of the manifests in `examples/chapter`.
 fn folder_with_manifests() -> Scratch {
     let (scratch, _) = Scratch::new().unwrap();
     for entry in std::fs::read_dir(root().join("examples/chapter")).unwrap() {
@@ -46,7 +46,7 @@ async fn follows_its_transcript(name: &str) {
         std::fs::write(&file, &printed).unwrap();
     }
     let first = expected.lines().zip(printed.lines()).find(|(expected, printed)| expected != printed);
-    assert!(expected == printed, "{name} differs, first in {first:#?}\nprinted was:\n{printed}");
+    assert!(expected == printed, "{name} differs, first in {first:#?}\nactual output:\n{printed}");
 }
 
 #[tokio::test]

@@ -1,4 +1,4 @@
-//! The interfaces: `ctl` and real kubectl, with good input and bad.
+//! Tests of the user-facing interfaces: `ctl`, real kubectl and the API, with valid and invalid input.
 
 mod access;
 mod bad_input;

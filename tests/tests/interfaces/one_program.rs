@@ -1,6 +1,6 @@
-//! The program that is all programs, where there is nothing else: in an empty folder with `/proc`.
+//! Tests the all-in-one `squall` binary, including in a chroot that contains nothing else but `/proc`.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -8,11 +8,11 @@ use std::process::{Command, Output};
 
 use squall_tests::Ctl;
 
-/// A root with the program and `/proc`. Dropping it removes it.
+/// A chroot with only the binary and `/proc`. Removed on drop.
 struct Bare(tempfile::TempDir);
 
 impl Bare {
-    /// Returns `None` where this user may not mount anything.
+    /// Returns `None` if this user cannot create mounts.
     fn new(program: &Path) -> Option<Self> {
         let root = tempfile::tempdir().unwrap();
         fs::create_dir(root.path().join("proc")).unwrap();
@@ -30,7 +30,7 @@ impl Bare {
 
 impl Drop for Bare {
     fn drop(&mut self) {
-        // Otherwise the files of /proc would be removed with the folder.
+        // Unmount first, or removing the directory would recurse into `/proc`.
         let unmounted = Command::new("umount").arg(self.0.path().join("proc")).status();
         assert!(unmounted.is_ok_and(|status| status.success()) || std::thread::panicking());
     }
@@ -67,7 +67,7 @@ fn each_server_is_a_word_of_the_program_and_messages_name_it() {
     assert!(worked && help.contains("squall demo") && !help.contains("apiserver serve"), "{help}");
     let (worked, text) = run(&["get", "pods"]);
     assert!(!worked && text.contains("\"squall cluster up\"") && !text.contains("ctl"), "{text}");
-    assert!(run(&["ctl", "get", "pods"]).1.contains("\"ctl cluster up\""), "under its other name, it has that name");
+    assert!(run(&["ctl", "get", "pods"]).1.contains("\"ctl cluster up\""), "when invoked as ctl, messages use that name");
 }
 
 #[test]

@@ -1,6 +1,6 @@
-//! A user who may not listen on port 80, as most people are.
+//! Tests Squall as an unprivileged user, who cannot listen on port 80.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::io::{Read, Write};
@@ -10,11 +10,11 @@ use std::path::Path;
 
 use squall_tests::{Ctl, Output, Scratch, wait_for};
 
-/// The user "nobody", who is there on every machine.
+/// The UID of the user `nobody`, which exists on every machine.
 const NOBODY: u32 = 65_534;
 const SERVICE: &str = "examples/chapter/kubia-deployment-and-service-v1.yaml";
 
-/// Makes the programs reachable for everybody: the project may be in a home that is closed.
+/// Makes the binaries accessible to all users, because the checkout may be in a private home directory.
 fn share_programs(from: &Path, to: &Path) {
     for program in ["apiserver", "controller-manager", "kubelet-sim", "ctl"] {
         fs::hard_link(from.join(program), to.join(program))
@@ -23,7 +23,7 @@ fn share_programs(from: &Path, to: &Path) {
     }
 }
 
-/// `ctl` in a folder of a user who is not root.
+/// Returns a [`Ctl`] that runs as a non-root user.
 fn ordinary(scratch: &Scratch) -> Ctl {
     let ctl = Ctl::in_folder(scratch.path()).unwrap();
     if !rustix::process::geteuid().is_root() {

@@ -1,4 +1,5 @@
-//! A cluster that is not one of Squall's is read over REST, and never written. Here, a server that says so speaks for one.
+//! Tests that a non-Squall cluster is read over REST and never written. A proxy in front of a Squall cluster poses as
+//! that cluster.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -14,7 +15,7 @@ use serde_json::{Value, json};
 use squall_tests::{Lab, Rest, holds, wait_for};
 use tokio::net::TcpListener;
 
-/// Answers as a real cluster whose user may not read nodes.
+/// Responds like a Kubernetes cluster whose user may not read nodes.
 async fn respond(cluster: Arc<Rest>, request: Request<Incoming>) -> Result<Response<Full<Bytes>>, Infallible> {
     let path = request.uri().to_string();
     let forbidden = json!({"kind": "Status", "reason": "Forbidden", "message": "nodes is forbidden: eve", "code": 403});
@@ -22,7 +23,7 @@ async fn respond(cluster: Arc<Rest>, request: Request<Incoming>) -> Result<Respo
         _ if request.method() != "GET" => (405, Value::Null),
         "/version" => (200, json!({"gitVersion": "v1.36.3"})),
         "/api/v1/nodes" => (403, forbidden),
-        // Lists come in chunks, whose lengths stand between them and the head.
+        // Lists are chunked, so cut the JSON out from between the chunk sizes.
         _ => match cluster.text(&path).await {
             Ok(text) => {
                 let body = text.find('{').zip(text.rfind('}')).and_then(|(from, to)| text.get(from..=to));
@@ -60,7 +61,7 @@ async fn a_cluster_of_others_is_explained_and_never_written() {
     std::fs::write(&file, config.to_string()).unwrap();
     let (ctl, flag) = (lab.ctl().unwrap(), format!("--kubeconfig {}", file.display()));
     ctl.succeed("create deployment web --image=nginx:missing").await.unwrap();
-    wait_for("the reason", || async {
+    wait_for("`why` to report the image pull error", || async {
         let why = ctl.run(&format!("why {flag}")).await.unwrap();
         let is_known = why.stdout.contains("ErrImagePull") || why.stdout.contains("ImagePullBackOff");
         holds(why.code == 0 && is_known && why.stderr.contains("left out: nodes is forbidden"), format!("{why:?}"))

@@ -1,6 +1,6 @@
-//! Tests the Debian package, the Python package, and the chart for Kubernetes.
+//! Tests the Debian package, the Python package and the Helm chart.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -12,7 +12,7 @@ fn project() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().to_owned()
 }
 
-/// Runs a program, which must succeed. Returns its standard output.
+/// Runs a command that must succeed, and returns its standard output.
 fn run(command: &mut Command) -> String {
     let output = command.output().unwrap();
     let (said, errors) = (String::from_utf8_lossy(&output.stdout), String::from_utf8_lossy(&output.stderr));
@@ -20,14 +20,14 @@ fn run(command: &mut Command) -> String {
     said.into_owned()
 }
 
-/// Finds a program on the `PATH`, or among the tools that `.ci/run` installs.
+/// Finds a tool on `PATH` or in the directory where `.ci/run` installs tools.
 fn find(program: &str) -> Option<PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let folders = std::env::split_paths(&path).chain([project().join("target/tools")]);
     folders.map(|folder| folder.join(program)).find(|file| file.is_file())
 }
 
-/// The files of an archive, as `./dist` lays them out, with the program of this build.
+/// Writes the contents of a release archive as `./dist` lays them out, using the binary of this build.
 fn archive(folder: &Path) {
     let program = Ctl::in_folder(folder).unwrap().program().with_file_name("squall");
     run(Command::new("strip").arg("-o").arg(folder.join("squall")).arg(&program));
@@ -52,11 +52,11 @@ fn the_debian_package_is_installed_and_removed() {
     [&files, &out].iter().for_each(|folder| fs::create_dir(folder).unwrap());
     archive(&files);
     let mut debian = Command::new(project().join("packaging/debian"));
-    // Packed only to be unpacked.
+    // Skip compression: the package is unpacked right away.
     debian.env("DPKG_DEB_COMPRESSOR_TYPE", "none").arg(&files).args(["1.2.3", "x86_64-unknown-linux-gnu"]).arg(&out);
     run(&mut debian);
 
-    // A system with nothing in it but the list of its packages.
+    // A root directory that contains only an empty dpkg database.
     let known = root.join("var/lib/dpkg");
     ["info", "updates"].iter().for_each(|folder| fs::create_dir_all(known.join(folder)).unwrap());
     fs::write(known.join("status"), "").unwrap();
@@ -73,7 +73,7 @@ fn the_debian_package_is_installed_and_removed() {
     assert!(!root.join("usr/bin/squall").exists() && !root.join("usr/share/man/man1/squall-get.1.gz").exists());
 }
 
-/// The package has tests of its own. Here they run with the program of this build.
+/// Runs the Python package's own tests against the binary of this build.
 #[test]
 fn the_python_package_keeps_its_promises() {
     let package = project().join("packaging/python");

@@ -1,7 +1,7 @@
-//! Tests that a second manifest of an object replaces the first one, whichever way it comes: `apply`, `apply
-//! --server-side`, `edit` and `replace` of real kubectl. The stored object is then what the second manifest alone makes.
+//! Tests that a second manifest of an object fully replaces the first, with real kubectl's `apply`, `apply
+//! --server-side`, `edit` and `replace`. The stored object must equal one created from the second manifest alone.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -12,22 +12,23 @@ use squall_tests::manifests::Manifests;
 use squall_tests::transcript::Shell;
 use squall_tests::{Lab, Scratch};
 
-/// Number of pairs of manifests for each way, in every run of the tests.
+/// The number of manifest pairs per update method in a normal test run.
 const FEW: usize = 60;
-/// In `./check full`: number of clusters, because one has too few addresses for all services, and of pairs in each.
+/// The number of clusters in the long test, and of pairs per cluster. One cluster has too few Service IPs for all
+/// pairs.
 const PORTIONS: u64 = 8;
 const MANY: usize = 250;
 
-/// How the second manifest comes.
+/// The kubectl commands that send the second manifest.
 const WAYS: [&str; 4] = ["apply", "server-side", "edit", "replace"];
 
-/// Annotations that the server and kubectl add by themselves.
+/// Annotations that the server and kubectl add automatically.
 const OWN_ANNOTATIONS: [&str; 2] =
     ["kubectl.kubernetes.io/last-applied-configuration", "deployment.kubernetes.io/revision"];
-/// Fields that the server allots.
+/// Fields that the server allocates.
 const ALLOTTED: [&str; 4] = ["clusterIP", "clusterIPs", "healthCheckNodePort", "nodePort"];
 
-/// Puts the second manifests in the place of the objects that an editor opens.
+/// An editor for `kubectl edit` that replaces each object with its second manifest.
 const EDITOR: &str = r#"import json, sys
 second = {(o["kind"], o["metadata"]["name"]): o for o in json.load(open(sys.argv[1]))["items"]}
 opened = json.load(open(sys.argv[2]))
@@ -44,7 +45,7 @@ for item in opened.get("items", [opened]):
             item["metadata"][field] = new["metadata"][field]
     spec = item.get("spec") or {}
     if item["kind"] == "Service":
-        spec["clusterIP"] = ALLOTTED[item["metadata"]["name"]]
+        spec["clusterIP"] = ALLOCATED[item["metadata"]["name"]]
 json.dump(opened, open(sys.argv[2], "w"), indent=1)
 "#;
 
@@ -52,8 +53,8 @@ fn list(items: &[Value]) -> String {
     json!({"apiVersion": "v1", "kind": "List", "items": items}).to_string()
 }
 
-/// Kubernetes refuses such a pair with server-side apply: nobody owns the default of `rollingUpdate`, so that it stays
-/// beside the type `Recreate`.
+/// Returns whether Kubernetes rejects this pair with server-side apply: no manager owns the defaulted `rollingUpdate`,
+/// so it remains set alongside the type `Recreate`.
 fn keeps_a_default([first, second]: &[Value; 2]) -> bool {
     let has_default =
         first["spec"]["strategy"]["type"] != "Recreate" && first["spec"]["strategy"]["rollingUpdate"].is_null();
@@ -93,7 +94,8 @@ async fn stored(shell: &Shell, namespace: &str) -> BTreeMap<String, Value> {
     all["items"].as_array().unwrap().iter().map(named).collect()
 }
 
-/// Sends the first manifests and then the second ones, and compares the result with that of the second ones alone.
+/// Sends the first manifests and then the second ones, and compares the result with objects created from the second
+/// ones alone.
 async fn compare(shell: &Shell, folder: &Path, way: &str, seed: u64, count: usize) {
     let mut manifests = Manifests::of(seed);
     let mut draw = |number| loop {
@@ -128,7 +130,7 @@ async fn compare(shell: &Shell, folder: &Path, way: &str, seed: u64, count: usiz
                 .into_iter()
                 .map(|(name, object)| (name, object["spec"]["clusterIP"].clone()))
                 .collect();
-            let script = format!("ALLOTTED = {}\n{EDITOR}", json!(addresses).to_string().replace("null", "None"));
+            let script = format!("ALLOCATED = {}\n{EDITOR}", json!(addresses).to_string().replace("null", "None"));
             std::fs::write(folder.join("editor.py"), script).unwrap();
             let edit = format!("edit -f first.json -o json -n {way}");
             let words = format!("KUBE_EDITOR='python3 editor.py second.json' kubectl {edit}");
@@ -146,7 +148,7 @@ async fn compare(shell: &Shell, folder: &Path, way: &str, seed: u64, count: usiz
         let (found, wanted) = (content(&found[&name]), content(&wanted[&name]));
         if found != wanted {
             panic!(
-                "{way}, seed {seed}, {name}: first\n{}\nsecond\n{}\nstored\n{found}\nalone\n{wanted}",
+                "{way}, seed {seed}, {name}: first\n{}\nsecond\n{}\nstored\n{found}\nexpected\n{wanted}",
                 pair[0], pair[1]
             );
         }
@@ -170,11 +172,11 @@ async fn a_second_manifest_replaces_the_first() {
     compare_all(1, FEW).await;
 }
 
-/// `./check full` runs this one.
+/// Run by `./check full`.
 #[tokio::test]
 #[ignore = "takes minutes"]
 async fn two_thousand_second_manifests_replace_the_first() {
-    // In portions, because the range of services' addresses is small.
+    // Use several clusters, because the Service IP range is small.
     for portion in 0..PORTIONS {
         compare_all(2 + portion, MANY).await;
     }

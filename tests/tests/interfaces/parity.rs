@@ -1,4 +1,4 @@
-//! Tests that kubectl and `ctl` print the same about the same objects.
+//! Tests that kubectl and `ctl` print the same output for the same objects.
 
 use squall_tests::kubectl::Kubectl;
 use squall_tests::transcript::masked;
@@ -6,7 +6,8 @@ use squall_tests::{Lab, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 const RC: &str = include_str!("../../../examples/chapter/kubia-rc-and-service-v2.yaml");
-/// The version that is compared with; `ctl` reproduces the output of 1.32, which differs where the test says so.
+/// The kubectl version to compare with. `ctl` reproduces the output of 1.32; the test notes where the two versions
+/// differ.
 const VERSION: &str = "1.36";
 
 const OTHERS: &str = "
@@ -20,7 +21,7 @@ const OTHERS: &str = "
 ---
 {apiVersion: v1, kind: LimitRange, metadata: {name: sizes}, spec: {limits: [{type: Pod, max: {memory: 8Gi}, min: {memory: 1Mi}}]}}";
 
-/// The compared commands. Their output must not change between two runs, except for ages.
+/// The commands to compare. Their output must not change between two runs, except for ages.
 const QUESTIONS: [&str; 43] = [
     "get deploy",
     "get deploy,rs,rc,svc,po -o wide",
@@ -92,7 +93,8 @@ async fn kubectl_and_ctl_say_the_same() {
     let real = kubectl.shell(&ctl.folder, &lab.cluster.kubeconfig());
     let mut different = Vec::new();
     for question in QUESTIONS {
-        // By itself, kubectl 1.36 shows the events of a single object only; `ctl` follows 1.32, which always does.
+        // By default, kubectl 1.36 shows events only when it describes a single object. `ctl` follows 1.32, which
+        // always shows them.
         let question = question.replace("describe ", "describe --show-events=true ");
         // An age can change between the two commands.
         let (one, other) = (
@@ -112,7 +114,7 @@ async fn kubectl_and_ctl_say_the_same() {
     assert!(different.is_empty(), "{}", different.join("\n"));
 }
 
-/// Leaves out what only one version prints: 1.32 lists the secrets of a service account.
+/// Removes lines that only one version prints: 1.32 lists the secrets of a service account.
 fn as_both_say(text: &str) -> String {
     let of_one = |line: &&str| ["Mountable secrets:", "Tokens:"].iter().all(|start| !line.starts_with(start));
     text.lines().filter(of_one).collect::<Vec<_>>().join("\n")

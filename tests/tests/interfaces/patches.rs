@@ -1,4 +1,4 @@
-//! Tests `ctl patch` with each kind of patch, and the patch of `ctl apply`: the server's own code applies them.
+//! Tests `ctl patch` with each patch type, and the patch that `ctl apply` computes, against a real server.
 
 use squall_tests::{Lab, holds, wait_for};
 

@@ -1,6 +1,7 @@
-//! The commands of the README, as printed: in one folder, in their order, as root and as an ordinary user.
+//! Runs the README's commands exactly as printed, in order and in one directory, both as root and as an unprivileged
+//! user.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, chown};
@@ -11,10 +12,10 @@ use squall_tests::page::Page;
 use squall_tests::transcript::masked;
 use tokio::process::Command;
 
-/// The user "nobody", who is there on every machine.
+/// The UID of the user `nobody`, which exists on every machine.
 const NOBODY: u32 = 65_534;
 
-/// Whether lines are as expected, where `...` stands for any number of them.
+/// Returns whether the printed lines match the expected lines, where `...` matches any number of lines.
 fn fits(expected: &[&str], printed: &[&str]) -> bool {
     match expected.split_first() {
         None => printed.is_empty(),
@@ -28,7 +29,7 @@ async fn readme_is_true_for(user: Option<u32>) {
     let (home, programs) = (scratch.path().join("home"), scratch.path().join("programs"));
     fs::create_dir(&home).unwrap();
     fs::create_dir(&programs).unwrap();
-    // As after the installation: one program, which everybody can reach.
+    // Mimic an installation: a single binary that all users can access.
     let built = ctl.program().with_file_name("squall");
     fs::hard_link(&built, programs.join("squall"))
         .or_else(|_| fs::copy(&built, programs.join("squall")).map(drop))
@@ -40,7 +41,7 @@ async fn readme_is_true_for(user: Option<u32>) {
     let path = format!("{}:{}", programs.display(), std::env::var("PATH").unwrap());
     let readme = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap().join("README.md");
     let page = Page::parse(&fs::read_to_string(readme).unwrap());
-    assert!(page.commands().len() > 8, "the README has commands");
+    assert!(page.commands().len() > 8, "too few commands found in the README");
     for (command, expected) in page.commands().into_iter().zip(page.outputs()) {
         let mut shell = Command::new("bash");
         shell
@@ -69,7 +70,7 @@ async fn the_readme_is_true() {
 
 #[tokio::test]
 async fn the_readme_is_true_for_an_ordinary_user() {
-    // Only root can be somebody else.
+    // Only root can switch to another user.
     if rustix::process::geteuid().is_root() {
         readme_is_true_for(Some(NOBODY)).await;
     }

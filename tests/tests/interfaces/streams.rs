@@ -1,6 +1,6 @@
-//! Tests streams into containers, watches and logs: by real kubectl, and over WebSockets as web pages open them.
+//! Tests exec, attach, port forwarding, logs and watches, with real kubectl and over WebSockets as browsers use them.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use futures_util::{SinkExt, StreamExt};
 use serde_json::Value;
@@ -31,7 +31,8 @@ spec:
     readinessProbe: {httpGet: {path: /, port: 8080}, periodSeconds: 1}
 ";
 
-/// Opens a WebSocket with this protocol, if one is named. Returns the code and the text of a refusal.
+/// Opens a WebSocket with the given subprotocol, if not empty. If the upgrade is rejected, returns the status code and
+/// body.
 async fn open(lab: &Lab, path: &str, protocol: &str) -> Result<Socket, (u16, String)> {
     let raw = Raw::of(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
     let stream = raw.connect(Identity::User, Protocol::Http1).await.unwrap();
@@ -53,7 +54,7 @@ async fn open(lab: &Lab, path: &str, protocol: &str) -> Result<Socket, (u16, Str
     }
 }
 
-/// Returns all messages until the server closes.
+/// Reads all data messages until the server closes the socket.
 async fn all(mut socket: Socket) -> Vec<Message> {
     let mut messages = Vec::new();
     while let Some(Ok(message)) = socket.next().await {
@@ -64,7 +65,7 @@ async fn all(mut socket: Socket) -> Vec<Message> {
     messages
 }
 
-/// Joins the bytes of one channel.
+/// Concatenates the data of one channel.
 fn channel(messages: &[Message], number: u8) -> String {
     let of = |message: &Message| match message {
         Message::Binary(bytes) => bytes.strip_prefix(&[number]).map(<[u8]>::to_vec),
@@ -160,7 +161,7 @@ async fn every_installed_kubectl_runs_commands_and_forwards_ports() {
         return skipped("kubectl is not installed here");
     }
     let (lab, (scratch, _)) = (with_pod().await, Scratch::new().unwrap());
-    // The file may still name the port of the kubectl before.
+    // Truncate the file first: it may still contain the port of the previous kubectl.
     let forwarded = "
         : >ports
         command kubectl port-forward pod/x 0:8080 >ports 2>&1 & forward=$!

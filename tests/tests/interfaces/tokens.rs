@@ -1,6 +1,7 @@
-//! Tokens of service accounts: every member takes them, and they end with their account and with what they are bound to.
+//! Tests service account tokens: every member accepts them, and they become invalid when their account or bound object
+//! is deleted.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::{Value, json};
 use squall_client::Kubeconfig;
@@ -21,7 +22,7 @@ async fn post(raw: &Raw, path: &str, body: &Value) -> (u16, Value) {
     (code, serde_json::from_str(text).unwrap_or(Value::Null))
 }
 
-/// The code of a request that shows a token and no certificate.
+/// Returns the status code of a request that has a bearer token and no client certificate.
 async fn shown(raw: &Raw, token: &str, path: &str) -> u16 {
     let raw = raw.with_line(&format!("Authorization: Bearer {token}"));
     raw.ask(Identity::Anonymous, "GET", path, "application/json", b"").await.unwrap().0
@@ -47,7 +48,7 @@ async fn a_service_account_acts_with_its_rights_at_every_member() {
         format!("--kubeconfig {} -s {} {words}", file.display(), lab.cluster.apiserver_url(member))
     };
     for member in 0..3 {
-        let allowed = wait_for("a member that knows the account's rights", || async {
+        let allowed = wait_for("the member to authorize the account", || async {
             let output = ctl.run(&acting("get cm -o name", member)).await.unwrap();
             if output.code == 0 { Ok(output.stdout) } else { Err(output.stderr) }
         });
@@ -56,7 +57,7 @@ async fn a_service_account_acts_with_its_rights_at_every_member() {
         let name = "User \"system:serviceaccount:default:robot\" cannot list resource \"secrets\"";
         assert!(refused.code == 1 && refused.stderr.contains(name), "{refused:?}");
     }
-    // The key stays: a member that starts again takes the same tokens.
+    // The signing key is persistent, so a restarted member accepts the same tokens.
     succeeds(&ctl, "cluster restart apiserver-0 --dir .squall").await;
     let back = wait_for("the restarted member", || async {
         let output = ctl.run(&acting("get cm -o name", 0)).await.unwrap();
@@ -68,13 +69,13 @@ async fn a_service_account_acts_with_its_rights_at_every_member() {
     let maps = "/api/v1/namespaces/default/configmaps";
     assert_eq!(shown(&raw, token.trim(), maps).await, 200);
     succeeds(&ctl, "delete sa robot").await;
-    let ended = wait_for("the end of the token", || async {
+    let ended = wait_for("the token to be rejected", || async {
         let code = shown(&raw, token.trim(), maps).await;
         if code == 401 { Ok(()) } else { Err(code) }
     });
     ended.await.unwrap();
     succeeds(&ctl, "create sa robot").await;
-    assert_eq!(shown(&raw, token.trim(), maps).await, 401, "the token was of an earlier account of this name");
+    assert_eq!(shown(&raw, token.trim(), maps).await, 401, "the token belongs to a deleted account with the same name");
 }
 
 #[tokio::test]
@@ -129,7 +130,7 @@ async fn a_request_and_a_review_of_a_token_answer_as_in_kubernetes() {
     let token = issued["status"]["token"].as_str().unwrap();
     assert_eq!(review(token, &[]).await["authenticated"], true);
     succeeds(&ctl, "delete pod p --force --grace-period=0").await;
-    let ended = wait_for("the end of the pod's token", || async {
+    let ended = wait_for("the pod-bound token to be rejected", || async {
         let status = review(token, &[]).await;
         if status["authenticated"].is_null() { Ok(()) } else { Err(status) }
     });

@@ -1,6 +1,6 @@
-//! Sends the table of objects (`tests/validation`) to a real apiserver, over REST and over gRPC, as dry runs.
+//! Sends the validation cases (`tests/validation`) to a real apiserver as dry runs, over REST and gRPC.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::{Map, Value, json};
 use squall_api::{Kind, KindInfo, Object, manifest};
@@ -8,7 +8,7 @@ use squall_client::{Kubeconfig, ResourceRef, WriteOptions};
 use squall_tests::raw::{Identity, Raw};
 use squall_tests::{Lab, holds, wait_for};
 
-/// A case that is created: its object, and the errors that are expected.
+/// An object to create, with the expected errors and warnings.
 struct Case {
     kind: Kind,
     name: String,
@@ -37,7 +37,7 @@ impl Case {
         Self { kind, name: case["case"].to_string(), object, errors, warnings }
     }
 
-    /// The message that a client gets; `None` if the object is valid.
+    /// Returns the expected error message, or `None` if the object is valid.
     fn message(&self) -> Option<String> {
         let KindInfo { kind, group, .. } = self.kind.info();
         let kind = if group.is_empty() { (*kind).to_owned() } else { format!("{kind}.{group}") };
@@ -57,7 +57,7 @@ impl Case {
     }
 }
 
-/// The cases that create an object.
+/// Returns the cases that create an object, as opposed to updating one.
 fn cases() -> Vec<Case> {
     let mut cases = Vec::new();
     for entry in std::fs::read_dir("validation").unwrap() {
@@ -127,7 +127,7 @@ async fn limits_hold_for_what_is_new_and_for_what_changes() {
     for (change, refusal) in [
         (
             "patch pvc c --type=merge -p {\"metadata\":{\"labels\":{\"a\":\"b\"}},\"spec\":{\"resources\":{\"requests\":{\"storage\":\"2Gi\"}}}}",
-            // The phase is not that of a bound claim.
+            // The claim is not bound yet.
             "spec is immutable after creation except resources.requests",
         ),
         ("patch pc other -p {\"globalDefault\":true}", "PriorityClass usual is already marked as default"),
@@ -155,13 +155,14 @@ async fn faulty_objects_are_refused_with_the_words_of_kubernetes_over_rest_and_g
     let lab = Lab::of(1, 1, 0).await.unwrap();
     let entry = Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap();
     let raw = Raw::of(entry).unwrap();
-    // Some pods refer to this account. One that has no valid name cannot exist, and neither can such a class.
+    // Some pods refer to this service account. Cases that refer to an account or class with an invalid name are
+    // skipped, because such an object cannot exist.
     lab.create("{apiVersion: v1, kind: ServiceAccount, metadata: {name: d}}").await.unwrap();
     let cases: Vec<Case> = cases()
         .into_iter()
         .filter(|case| {
             let names = ["serviceAccountName", "priorityClassName", "runtimeClassName"];
-            // Classes decide about these before the rules do, as in Kubernetes.
+            // As in Kubernetes, admission checks these fields against the pod's classes before validation runs.
             let is_of_classes =
                 ["preemptionPolicy", "overhead"].iter().any(|name| !case.object["spec"][name].is_null());
             names.iter().all(|name| case.object["spec"][name] != "A") && !(case.kind == Kind::Pod && is_of_classes)
@@ -190,14 +191,14 @@ async fn faulty_objects_are_refused_with_the_words_of_kubernetes_over_rest_and_g
         }
     }
     assert!(wrong.is_empty(), "{} of {count} differ:\n{}", wrong.len(), wrong.join("\n"));
-    assert!(count >= 400, "only {count} faulty objects");
+    assert!(count >= 400, "only {count} invalid objects");
 }
 
 #[tokio::test]
 async fn valid_objects_are_taken_with_the_warnings_of_kubernetes() {
     let lab = Lab::of(1, 1, 0).await.unwrap();
     let raw = Raw::of(Kubeconfig::read(&lab.cluster.kubeconfig()).unwrap().current().unwrap()).unwrap();
-    // Those with an address that is not this cluster's are refused for it.
+    // Skip Services: their addresses are outside this cluster's range, so they would be rejected.
     let remarked = cases().into_iter().filter(|case| !case.warnings.is_empty() && case.kind != Kind::Service);
     let mut count = 0;
     for case in remarked {
@@ -207,14 +208,14 @@ async fn valid_objects_are_taken_with_the_warnings_of_kubernetes() {
         let (code, answer) = answer.unwrap();
         let head = answer.split_once("\r\n\r\n").map_or("", |(head, _)| head);
         let texts = head.lines().filter_map(|line| line.strip_prefix("warning: 299 - \"")?.strip_suffix('"'));
-        // Kubernetes has a controller for everything.
+        // Ignore Squall's own warning about kinds that have no controller.
         let texts = texts.filter(|text| !text.starts_with("Squall only keeps"));
         let texts: Vec<String> = texts.map(|text| text.replace("\\\"", "\"")).collect();
         assert_eq!((code, &texts), (201, &case.warnings), "{}", case.name);
     }
     assert!(count >= 20, "only {count} objects with warnings");
 
-    // An update that changes the template is remarked again, and one of the labels is not.
+    // An update of the spec repeats the warning; an update of the labels does not.
     let manifest = "{apiVersion: apps/v1, kind: Deployment, metadata: {name: x}, spec: {selector: {matchLabels: {a: b}}, \
                     template: {metadata: {labels: {a: b}}, spec: {containers: [{name: a, image: b, env: [{name: A, value: x}, \
                     {name: A, value: z}]}]}}}}";

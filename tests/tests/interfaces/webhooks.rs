@@ -1,7 +1,7 @@
-//! Webhooks and policies of users have a say on requests: they change objects, refuse them and warn about them, and what
-//! becomes of a request when one fails is as its configuration says.
+//! Tests admission webhooks and policies: they mutate, reject and warn about objects, and `failurePolicy` decides what
+//! happens when a webhook fails.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -19,7 +19,8 @@ fn allowed(review: &Value, more: Value) -> String {
     json!({"apiVersion": review["apiVersion"], "kind": "AdmissionReview", "response": response}).to_string()
 }
 
-/// Says who it was that asked, refuses keys that are called `bad`, and everything about what is called `kept`.
+/// A validating webhook. Rejects objects with a key named `bad` and deletes of objects labeled `keep=yes`, and adds a
+/// warning to every other request.
 fn judge(review: &Value) -> Option<String> {
     let asked = &review["request"];
     let (object, operation) = (&asked["object"], asked["operation"].as_str().unwrap());
@@ -31,7 +32,7 @@ fn judge(review: &Value) -> Option<String> {
     if object["data"].get("bad").is_some() {
         return refused("it has a bad key");
     }
-    // The object is shown as it will be stored: with what another webhook has added.
+    // The webhook sees the object as it will be stored, including the changes of the mutating webhook.
     let is_whole = operation == "DELETE" || (object["metadata"]["uid"].is_string() && object["data"]["added"] == "yes");
     assert!(is_whole, "{review}");
     Some(allowed(review, json!({"warnings": [format!("{operation} of {}", asked["name"].as_str().unwrap())]})))
@@ -79,7 +80,7 @@ async fn webhooks_change_and_refuse_objects() {
     let (code, answer) = ask("POST", MAPS, JSON, &map("b", "bad")).await;
     assert_eq!(code, 403);
     denied(&answer, "it has a bad key");
-    // Nothing of it was stored, nor is anything by a trial.
+    // Neither a rejected request nor a dry run stores anything.
     assert_eq!(ask("GET", &format!("{MAPS}/b"), "", &Value::Null).await.0, 404);
     assert_eq!(ask("POST", &format!("{MAPS}?dryRun=All"), JSON, &map("b", "good")).await.0, 201);
     assert_eq!(ask("POST", &format!("{MAPS}?dryRun=All"), JSON, &map("a", "good")).await.0, 409);
@@ -102,10 +103,10 @@ async fn webhooks_change_and_refuse_objects() {
     assert_eq!(ask("POST", MAPS, JSON, &map("kept", "good")).await.0, 201);
     denied(&ask("DELETE", &format!("{MAPS}/kept"), "", &Value::Null).await.1, "it is kept");
     assert_eq!(ask("DELETE", &format!("{MAPS}/a"), "", &Value::Null).await.0, 200);
-    // Other namespaces are not their business.
+    // The namespace selector excludes other namespaces.
     let elsewhere = MAPS.replace("default", "kube-public");
     assert_eq!(ask("POST", &elsewhere, JSON, &map("b", "bad")).await.0, 201);
-    // The user of `ctl` is told of warnings and refusals.
+    // `ctl` prints warnings and rejections.
     let ctl = lab.ctl().unwrap().shell(&lab.cluster.kubeconfig());
     let made = ctl.run("ctl create configmap c --from-literal=good=x").await.unwrap();
     assert_eq!((made.code, made.stderr.as_str()), (0, "Warning: CREATE of c\n"), "{made:?}");
@@ -135,7 +136,7 @@ async fn the_configuration_decides_about_a_webhook_that_fails() {
             let message = answer["message"].as_str().unwrap_or_default();
             let start = format!("Internal error occurred: failed calling webhook \"{name}.example.com\": {problem}");
             assert!(code == 201 || message.starts_with(&start), "{message}");
-            // Other requests are not held up, and its configuration can always be removed.
+            // Requests that do not match are unaffected, and the webhook configuration can always be deleted.
             assert_eq!(ask("POST", &MAPS.replace("default", "kube-public"), &map(&object, "a")).await.0, 201);
             assert_eq!(ask("DELETE", &format!("{path}/{name}"), &Value::Null).await.0, 200);
         }

@@ -1,4 +1,4 @@
-//! `ctl ui`: clicked by a browser, and attacked.
+//! Tests `ctl ui` with a real browser, and its access control.
 
 use std::time::{Duration, Instant};
 
@@ -12,10 +12,10 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader, Lines};
 use tokio::net::TcpStream;
 use tokio::process::{Child, ChildStdout};
 
-/// The number of steps with a button in the lesson of the chapter.
+/// The number of steps in the chapter lesson that have a button.
 const STEPS: usize = 11;
 
-/// `ctl ui` on a cluster.
+/// A running `ctl ui` process.
 struct Served {
     process: Child,
     lines: Lines<BufReader<ChildStdout>>,
@@ -24,14 +24,14 @@ struct Served {
 impl Served {
     fn start(ctl: &Ctl, words: &str) -> anyhow::Result<Self> {
         let mut process = ctl.start(words)?;
-        let lines = BufReader::new(process.stdout.take().context("its output")?).lines();
+        let lines = BufReader::new(process.stdout.take().context("capturing the output of ctl ui")?).lines();
         Ok(Self { process, lines })
     }
 
-    /// Returns the next link that it prints.
+    /// Returns the next link that the process prints.
     async fn link(&mut self) -> anyhow::Result<String> {
         loop {
-            let line = self.lines.next_line().await?.context("it ended")?;
+            let line = self.lines.next_line().await?.context("ctl ui exited")?;
             if let Some(start) = line.find("http://") {
                 return Ok(line.get(start..).unwrap_or_default().to_owned());
             }
@@ -39,7 +39,7 @@ impl Served {
     }
 }
 
-/// Opens the page in a browser, if there is one.
+/// Starts the UI and opens it in a browser. Returns `None` if Chromium is not installed.
 #[expect(clippy::print_stderr, reason = "a test that does nothing has to say so")]
 async fn opened(ctl: &Ctl) -> anyhow::Result<Option<(Served, Browser)>> {
     let mut served = Served::start(ctl, "ui")?;
@@ -50,12 +50,12 @@ async fn opened(ctl: &Ctl) -> anyhow::Result<Option<(Served, Browser)>> {
     Ok(browser.map(|browser| (served, browser)))
 }
 
-/// Waits until the lesson waits for its reader at a step.
+/// Waits until the lesson pauses at `step`.
 async fn at_step(browser: &Browser, step: usize) -> anyhow::Result<()> {
     browser.until(&format!("document.querySelector('[data-phase=Reading] h2')?.innerText.startsWith('{step}. ')")).await
 }
 
-/// Opens the card of a thing, and presses a button on it.
+/// Opens the card of an element and clicks a button on the card.
 async fn act_on(browser: &Browser, thing: &str, button: &str) -> anyhow::Result<()> {
     browser.click(thing).await?;
     browser.click(&format!("#card:popover-open {button}")).await
@@ -75,7 +75,8 @@ async fn a_newcomer_gets_through_the_chapter_with_the_page_alone() {
         at_step(&browser, step).await.unwrap();
         match step {
             4 => {
-                // Somebody else takes the update's pod away. The lesson notices, and gets back to this step.
+                // Delete the update's ReplicationController from outside. The lesson must notice and return to this
+                // step.
                 ctl.succeed("delete rc kubia-v2").await.unwrap();
                 browser.click("[data-phase=Astray] [value=again]").await.unwrap();
                 at_step(&browser, step).await.unwrap();
@@ -91,7 +92,7 @@ async fn a_newcomer_gets_through_the_chapter_with_the_page_alone() {
     browser.until_text("complete: 3 of 3 run v1").await.unwrap();
     assert_eq!(browser.value(&shows(".dead, #faults li")).await.unwrap(), false);
 
-    // The film has the processes and the requests of each mark, and so has a recording without its server.
+    // The timeline shows the processes and requests at each mark, and so does a recording opened without a server.
     let is_at_kill = format!("{} && {}", shows(".managers .dead"), shows(".columns .v2"));
     let kill = "#marks [data-tip*='controller-manager'].fault";
     browser.value(&format!("document.querySelector({kill:?}).click()")).await.unwrap();
@@ -128,7 +129,7 @@ async fn things_are_broken_and_healed_by_clicks_on_them() {
     act_on(&browser, &format!("{line}.cut"), "[name=heal]").await.unwrap();
     browser.until("document.querySelector('#notice').innerText.startsWith('healed cut-1')").await.unwrap();
 
-    // A version whose pods are all ready, and useless.
+    // A version whose pods are ready but fail every request.
     act_on(&browser, ".workload h3 button", "[value*='kubia:v3']").await.unwrap();
     browser.until_text("complete, but every request to v3 fails").await.unwrap();
     browser.until(&shows(".columns [data-tip*='HTTP 500 Internal Server Error (v3)']")).await.unwrap();
@@ -137,7 +138,7 @@ async fn things_are_broken_and_healed_by_clicks_on_them() {
     browser.until_text("stuck: config map settings is missing").await.unwrap();
     browser.until_text("create the config map settings").await.unwrap();
 
-    // Names and messages of others stay text.
+    // User-controlled names and messages must be escaped.
     browser.click("#run").await.unwrap();
     browser.type_in("create configmap x --from-literal=a='<img src=x onerror=alert(1)>' -o yaml").await.unwrap();
     browser.click("#run + button").await.unwrap();
@@ -145,7 +146,7 @@ async fn things_are_broken_and_healed_by_clicks_on_them() {
     assert_eq!(browser.value("document.querySelectorAll('img').length").await.unwrap(), 0);
 }
 
-/// The page as a program sees it.
+/// A browser-less HTTP session with the UI.
 struct Visit {
     host: String,
     path: String,
@@ -159,7 +160,7 @@ impl Visit {
         Ok(Self { host: host.to_owned(), path: header(&opened, "location: /"), cookie: cookie(&opened) })
     }
 
-    /// Returns the whole page as it is now, in the form of its first event.
+    /// Returns the current page, as the first event of the live stream.
     async fn live(&self) -> anyhow::Result<String> {
         let mut stream = BufReader::new(TcpStream::connect(&self.host).await?);
         stream
@@ -178,7 +179,7 @@ impl Visit {
         raw(&self.host, &post(&self.path, &format!("{}Origin: http://HOST\r\n", self.cookie), body)).await
     }
 
-    /// Waits for the page to have all these texts.
+    /// Waits until the page contains all of `texts`.
     async fn until(&self, texts: &[&str]) -> anyhow::Result<()> {
         let has_all = async || {
             let page = self.live().await.map_err(|error| error.to_string())?;
@@ -188,7 +189,7 @@ impl Visit {
     }
 }
 
-/// Takes the lesson of the chapter. The reader looks at each step for so long, and it has to wait all the time.
+/// Goes through the chapter lesson, pausing for `pace` at each step. The lesson must wait throughout each pause.
 async fn read_slowly(pace: Duration) -> anyhow::Result<()> {
     let (_folder, ctl) = Scratch::new()?;
     ctl.succeed("cluster up --detach").await?;
@@ -212,7 +213,7 @@ async fn read_slowly(pace: Duration) -> anyhow::Result<()> {
 }
 
 #[tokio::test]
-#[ignore = "it takes 25 minutes; ./check full runs it"]
+#[ignore = "takes 25 minutes; ./check full runs it"]
 async fn the_lesson_is_right_at_any_pace() {
     let [quick, slow, slowest] = [0, 30, 120].map(|seconds| read_slowly(Duration::from_secs(seconds)));
     tokio::try_join!(quick, slow, slowest).unwrap();
@@ -243,7 +244,7 @@ async fn a_watcher_sees_no_secret_and_changes_nothing() {
     assert!(elsewhere.post("inject=kill&of=node-0").await.unwrap().starts_with("HTTP/1.1 403"));
 }
 
-/// Sends a request as it is, and returns the answer.
+/// Sends a raw request and returns the response.
 async fn raw(host: &str, request: &str) -> anyhow::Result<String> {
     let mut stream = TcpStream::connect(host).await?;
     stream.write_all(request.replace("HOST", host).as_bytes()).await?;
@@ -270,7 +271,7 @@ async fn an_earlier_run_is_shown_again() {
     send(served.process.id(), Signal::INT).unwrap();
     assert!(served.process.wait().await.unwrap().success());
     nothing_runs_in(&replay).await.unwrap();
-    assert!(!replay.exists(), "{} is left behind", replay.display());
+    assert!(!replay.exists(), "{} was not removed", replay.display());
 }
 
 fn get(path: &str, more: &str) -> String {
@@ -285,12 +286,12 @@ fn post(page: &str, more: &str, body: &str) -> String {
     )
 }
 
-/// Returns the value of a header after its name; empty without it.
+/// Returns the rest of the header line that starts with `name`, or an empty string.
 fn header(answer: &str, name: &str) -> String {
     answer.lines().find_map(|line| line.strip_prefix(name)).unwrap_or_default().to_owned()
 }
 
-/// Returns the cookie that an answer sets, as a header of the next request.
+/// Returns the cookie that a response sets, as a `Cookie` header line.
 fn cookie(answer: &str) -> String {
     format!("Cookie: {}\r\n", header(answer, "set-cookie: ").split(';').next().unwrap_or_default())
 }
@@ -304,7 +305,7 @@ async fn strangers_are_refused() {
     let (host, path) = link.trim_start_matches("http://").split_once('/').unwrap();
     let is = |answer: &str, code: &str| answer.starts_with(&format!("HTTP/1.1 {code}"));
 
-    // Another user of the machine has no cookie.
+    // Another local user has no cookie.
     for path in ["", "live", "at/1", "page.js", "open?key=guess"] {
         let answer = raw(host, &get(path, "")).await.unwrap();
         assert!(is(&answer, "403"), "{path}: {answer}");
@@ -313,14 +314,14 @@ async fn strangers_are_refused() {
     assert!(is(&opened, "303"), "{opened}");
     let stolen = raw(host, &get(path, "")).await.unwrap();
     assert!(is(&stolen, "403") && stolen.contains("it works once"), "{stolen}");
-    assert_ne!(served.link().await.unwrap(), link, "another browser gets a link of its own");
+    assert_ne!(served.link().await.unwrap(), link, "each browser gets a new link");
 
     let (cookie, page) = (cookie(&opened), header(&opened, "location: /"));
     assert!(is(&raw(host, &get(&page, &cookie)).await.unwrap(), "200"));
     for path in [page.clone(), format!("{page}live"), format!("{page}at/1"), format!("{page}page.js")] {
         assert!(is(&raw(host, &get(&path, "")).await.unwrap(), "403"), "{path} without the cookie");
     }
-    // A page of another origin, and a name of others that leads here.
+    // Cross-origin requests and DNS rebinding are rejected.
     for (more, code) in [("", "403"), ("Origin: http://127.0.0.1:1\r\n", "403"), ("Origin: http://HOST\r\n", "200")] {
         let answer = raw(host, &post(&page, &format!("{cookie}{more}"), "run=get+pods")).await.unwrap();
         assert!(is(&answer, code), "{more}: {answer}");

@@ -1,5 +1,5 @@
-//! Tests the crash lab as a user runs it: scenarios pass, and fail without the protection that they test; faults are
-//! injected by hand; reports are readable.
+//! Tests the crash lab through the CLI: scenarios pass, and fail when the protection they test is disabled; faults can
+//! be injected manually; reports render.
 
 #![expect(
     clippy::unwrap_used,
@@ -14,10 +14,11 @@ use squall_tests::{Ctl, Output, Scratch, wait_for};
 
 use crate::ALONE;
 
-/// A client that reads old state notices it by a key that it reads again, or by a counter: either comes first.
+/// The common prefix of the two stale-read findings. A client detects stale state either by rereading a key or through
+/// a counter.
 const STALE_READ: &str = "a read of";
 
-/// Every scenario, and the finding when its protection is left out: one of these.
+/// Every built-in scenario, and the finding expected when its protection is disabled. `|` separates alternatives.
 const SCENARIOS: [(&str, &str); 23] = [
     ("controller-killed", "with the same template"),
     ("controller-paused", "no leader writes after another has been elected"),
@@ -36,7 +37,7 @@ const SCENARIOS: [(&str, &str); 23] = [
     ("deaf-node", "a rollout never removes pods it needs"),
     ("bad-version", "luksa/kubia:v3"),
     ("user-storm", "acknowledged counter steps are left"),
-    // Reads go back in time, or acknowledged writes are lost.
+    // Either reads go back in time or acknowledged writes are lost.
     ("disk-trouble", ""),
     ("stateful-set-isolated", "a StatefulSet never has two pods of one ordinal"),
     ("daemon-set-node-killed", "a DaemonSet never leaves more nodes without a ready pod than its update allows"),
@@ -45,17 +46,17 @@ const SCENARIOS: [(&str, &str); 23] = [
     ("volume-moves", "no two nodes hold a volume with ReadWriteOnce"),
 ];
 
-/// Number of scenarios, from the first on, that are fast enough for every run of the tests.
+/// The number of leading scenarios that are fast enough for every test run.
 const FAST: usize = 6;
 
-/// The folder of the incidents.
+/// The directory of the incident scenarios.
 const INCIDENTS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/incidents");
-/// Incidents that are fast enough for every run of the tests.
+/// The incidents that are fast enough for every test run.
 const FAST_INCIDENTS: [&str; 2] = ["recreate-downtime", "reddit-node-labels"];
 
-/// How many runs a scenario gets to be conclusive, and a mutant until one must fail.
+/// The maximum number of runs for a scenario to be conclusive, or for a mutant to fail.
 const TRIES: usize = 3;
-/// The exit code of a run that proves nothing.
+/// The exit code of an inconclusive run.
 const INCONCLUSIVE: i32 = 4;
 
 fn outcome(output: &Output) -> (String, String) {
@@ -80,7 +81,7 @@ async fn the_chapters_point_takes_one_command() {
     let html = std::fs::read_to_string(folder.path().join("out.html")).unwrap();
     assert_eq!(html.matches("<svg").count(), 4);
     for outside in ["<script", "<link", "src=", "url(", "href=\"http"] {
-        assert!(!html.contains(outside), "the report needs {outside}");
+        assert!(!html.contains(outside), "the report loads an external resource: {outside}");
     }
     let xml = std::fs::read_to_string(folder.path().join("out.xml")).unwrap();
     assert!(xml.contains("tests=\"1\"") && xml.contains("failures=\"0\"") && xml.contains("errors=\"0\""), "{xml}");
@@ -99,9 +100,9 @@ async fn seen_in_a_browser(ctl: &Ctl, folder: &std::path::Path) {
     for (name, flag) in [("light", ""), ("dark", "--blink-settings=preferredColorScheme=0")] {
         let seen = shell.run(&format!("{browser} {flag} --screenshot={name}.png {page}")).await.unwrap();
         assert_eq!(seen.code, 0, "{seen:?}");
-        // An empty page has only a few thousand bytes.
+        // A screenshot of an empty page is only a few kilobytes.
         let bytes = std::fs::metadata(folder.join(format!("{name}.png"))).unwrap().len();
-        assert!(bytes > 40_000, "the picture has {bytes} bytes only");
+        assert!(bytes > 40_000, "the screenshot has only {bytes} bytes");
     }
     let dom = shell.run(&format!("{browser} --dump-dom {page}")).await.unwrap();
     for part in ["<title>client-interrupted: PASS</title>", "Faults and their receipts", "declarative-cut-off"] {
@@ -109,11 +110,11 @@ async fn seen_in_a_browser(ctl: &Ctl, folder: &std::path::Path) {
     }
 }
 
-/// Plays a scenario, which must pass.
+/// Runs a scenario that must pass.
 async fn pass(ctl: &Ctl, scenario: &str) -> Result<(), String> {
     let mut played = ctl.run(&format!("chaos run {scenario} -o json")).await.unwrap();
     for _ in 1..TRIES {
-        // A fault that found nothing to break proves nothing, in either direction.
+        // Retry: a run in which a fault had no effect proves nothing.
         if played.code == INCONCLUSIVE {
             played = ctl.run(&format!("chaos run {scenario} -o json")).await.unwrap();
         }
@@ -122,11 +123,11 @@ async fn pass(ctl: &Ctl, scenario: &str) -> Result<(), String> {
     if (played.code, word.as_str()) == (0, "pass") { Ok(()) } else { Err(format!("{word}: {reasons}")) }
 }
 
-/// Plays a scenario, which must pass, and again without its protection, until it fails for the right reason. Returns the
-/// number of runs that this took, and the first reason.
+/// Runs a scenario, which must pass, and then its mutant until the mutant fails with `finding`. Returns the number of
+/// mutant runs and the first failure reason.
 async fn play(ctl: &Ctl, scenario: &str, finding: &str) -> Result<(usize, String), String> {
     pass(ctl, scenario).await?;
-    // A protection matters only when events coincide badly, which does not happen in each run.
+    // A protection only matters with unlucky timing, which does not occur in every run.
     for tries in 1..=TRIES {
         let mutant = ctl.run(&format!("chaos run {scenario} --mutant own -o json")).await.unwrap();
         let (word, reasons) = outcome(&mutant);
@@ -135,7 +136,7 @@ async fn play(ctl: &Ctl, scenario: &str, finding: &str) -> Result<(usize, String
             (1, "fail") if finding.split('|').any(|finding| reasons.contains(finding)) => {
                 return Ok((tries, reasons.lines().next().unwrap_or_default().to_owned()));
             }
-            _ => return Err(format!("without its protection, not {finding:?} but {word}: {reasons}")),
+            _ => return Err(format!("without its protection, expected {finding:?} but got {word}: {reasons}")),
         }
     }
     Err(format!("did not fail in {TRIES} runs without its protection"))
@@ -153,7 +154,7 @@ async fn fast_scenarios_pass_and_fail_without_their_protection() {
     }
 }
 
-/// `./check full` runs this one. It prints the rows of a table.
+/// Run by `./check full`. Prints the results as a Markdown table.
 #[tokio::test]
 #[ignore = "takes minutes; ./check full runs it"]
 async fn every_scenario_passes_and_fails_without_its_protection() {
@@ -169,7 +170,7 @@ async fn every_scenario_passes_and_fails_without_its_protection() {
         let played = play(&ctl, scenario, finding).await;
         let told = match &played {
             Ok((tries, reason)) => format!("passed | {tries} | {reason}"),
-            Err(reason) => format!("**not so** | | {}", reason.replace('\n', "; ")),
+            Err(reason) => format!("**failed** | | {}", reason.replace('\n', "; ")),
         };
         eprintln!("| `{scenario}` | {told} | {:.0} s |", begun.elapsed().as_secs_f64());
         failed.extend(played.err().map(|_| scenario));
@@ -177,12 +178,12 @@ async fn every_scenario_passes_and_fails_without_its_protection() {
     assert!(failed.is_empty(), "{failed:?}");
 }
 
-/// The path of an incident.
+/// Returns the path of an incident's scenario file.
 fn incident(name: &str) -> String {
     format!("{INCIDENTS}/{name}.yaml")
 }
 
-/// An incident passes if its flawed arm goes wrong as it is told, and its cured arm does not.
+/// An incident passes if its flawed arm fails as described and its fixed arm does not.
 #[tokio::test]
 async fn fast_incidents_go_as_they_are_told() {
     let _alone = ALONE.lock().await;
@@ -195,7 +196,7 @@ async fn fast_incidents_go_as_they_are_told() {
     }
 }
 
-/// `./check full` runs this one.
+/// Run by `./check full`.
 #[tokio::test]
 #[ignore = "takes minutes; ./check full runs it"]
 async fn every_incident_goes_as_it_is_told() {
@@ -228,7 +229,7 @@ fn the_list_has_every_scenario() {
     assert_eq!(listed, built_in);
 }
 
-/// A user's own controller is killed together with its children, started again, and cut off.
+/// A scenario that kills a user's controller with its child processes, restarts it, and partitions it.
 const OWN: &str = "
 name: own
 title: The user's own controller is killed and cut off
@@ -298,7 +299,7 @@ async fn a_cluster_is_broken_by_hand() {
     let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
     let refused = ctl.run(linked).await.unwrap();
     assert!(refused.code == 1 && refused.stderr.starts_with("Unable to connect"), "{refused:?}");
-    // The admin is not cut off.
+    // The admin's connection is not cut.
     ctl.succeed("get ns").await.unwrap();
     for command in ["clock kubelet-0 -1h", "hold controller-manager-0 --kind Pod", "disk apiserver-0 --sync 5ms"] {
         let done = ctl.run(&format!("fault {command}")).await.unwrap();
@@ -308,7 +309,7 @@ async fn a_cluster_is_broken_by_hand() {
     let list = ctl.run("fault list -o json").await.unwrap();
     let list: Value = serde_json::from_str(&list.stdout).unwrap();
     let names: Vec<&str> = list.as_array().unwrap().iter().filter_map(|fault| fault["name"].as_str()).collect();
-    // A frozen process cannot be asked for its faults.
+    // A paused process cannot be queried for its faults.
     assert_eq!(names, ["cut-1/0", "disk-1", "hold-1", "kubelet-0"]);
     let healed = ctl.run("fault heal cut-1").await.unwrap();
     assert!(healed.stdout.contains("connections kept waiting"), "{healed:?}");
@@ -319,7 +320,7 @@ async fn a_cluster_is_broken_by_hand() {
     assert_eq!(healed.stdout, "runtime-0 healed (not running)\nkubelet-0 healed (not running)\n", "{healed:?}");
     ctl.succeed("fault kill controller-manager-0").await.unwrap();
     for _ in 0..2 {
-        // The second run finds faults of a process that has resumed and can answer again.
+        // The second round finds the faults of the process that the first round resumed.
         ctl.succeed("fault heal --all").await.unwrap();
     }
     assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no faults are in force\n");
@@ -338,7 +339,7 @@ async fn nodes_are_cut_off_by_hand_and_writes_have_authors() {
         assert_eq!(done.code, 0, "{done:?}");
     }
     let logs = "logs deployment/kubia --request-timeout=2s";
-    // Without a probe, it is ready before it listens.
+    // Without a readiness probe, the pod is ready before it listens.
     let listening = wait_for("the pod to listen", || async {
         let told = ctl.run(logs).await.unwrap();
         if told.stdout.contains("luksa/kubia:v1 listens") { Ok(told) } else { Err(format!("{told:?}")) }
@@ -384,7 +385,7 @@ async fn what_is_wrong_with_a_scenario_or_a_fault_is_told() {
     );
 }
 
-/// The runs themselves may find something; here it matters that none is lost.
+/// The runs may pass or fail; this test only checks that none is lost in the merge.
 #[tokio::test]
 async fn the_runs_of_several_machines_become_one_report() {
     let _alone = ALONE.lock().await;

@@ -1,4 +1,4 @@
-//! The crash lab as a user runs it: scenarios, faults by hand, the demo, the soak, and tests of manifests.
+//! Tests of the crash lab through the CLI: scenarios, manual faults, the demo, the soak and manifest tests.
 
 mod chaos;
 mod manifests;
@@ -9,5 +9,5 @@ mod stories;
 
 use tokio::sync::Mutex;
 
-/// Runs that need the machine for themselves take turns: on two cores, their faults would miss their moments.
+/// Serializes the tests that need the whole machine. On two cores, concurrent runs would disturb the timing of faults.
 static ALONE: Mutex<()> = Mutex::const_new(());

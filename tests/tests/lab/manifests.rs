@@ -1,4 +1,4 @@
-//! `squall test` on manifests with mistakes, and on manifests that work.
+//! Tests `squall test` on broken and on working manifests.
 
 use serde_json::Value;
 use squall_api::manifest;
@@ -6,7 +6,8 @@ use squall_tests::Ctl;
 
 use crate::ALONE;
 
-/// All pods of `web` end before a new one starts; nobody can reach `api`; nobody takes `typo`.
+/// Three bugs: `web` stops all pods before it starts a new one, `api` is unreachable, and the ConfigMap `typo` is
+/// invalid.
 const SHOP: &str = "
 apiVersion: apps/v1
 kind: Deployment
@@ -139,7 +140,7 @@ async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
         (tempfile::tempdir().unwrap(), concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes"));
     let built = std::process::Command::new("clippy-driver")
         .args(["--edition=2024", "-Dwarnings", "-o", "web", &format!("{examples}/server.rs")])
-        // It is no part of the workspace, and has the usual lints.
+        // The example is not part of the workspace, so use clippy's default configuration.
         .env("CLIPPY_CONF_DIR", folder.path())
         .current_dir(folder.path())
         .status();
@@ -147,7 +148,7 @@ async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
     let annotated = "metadata: {labels: {app: web}, annotations: {squall.dev/process: ./web}}";
     let manifest = std::fs::read_to_string(format!("{examples}/web.yaml")).unwrap();
     let manifest = manifest.replace("process:./web", "shop/web:1").replace("metadata: {labels: {app: web}}", annotated);
-    // A program without a handler for SIGTERM is killed in the end.
+    // The program ignores SIGTERM, so it is killed after the grace period.
     let manifest = manifest.replace("      containers:", "      terminationGracePeriodSeconds: 5\n      containers:");
     std::fs::write(folder.path().join("web.yaml"), manifest).unwrap();
     let output =
@@ -161,7 +162,8 @@ async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
     assert!(page.contains("» a user sees: ") && page.contains("s  listening"));
 }
 
-/// A workload that follows all advice, with a `@` for more fields of its pod and one for more fields of its container.
+/// A workload that follows all recommendations. The first `@` is a placeholder for pod fields, the second for container
+/// fields.
 const WORKING: &str = "
 apiVersion: apps/v1
 kind: Deployment
@@ -184,7 +186,7 @@ spec:
 ---
 ";
 
-/// Returns a workload for each name, fields of the pod and fields of the container.
+/// Returns one workload per case. A case is a name, extra pod fields and extra container fields.
 fn workloads(cases: &[[&str; 3]]) -> String {
     let workload = |[name, pod, container]: &[&str; 3]| {
         WORKING.replace("NAME", name).replacen('@', pod, 1).replacen('@', container, 1)

@@ -1,4 +1,5 @@
-//! `squall test` finds each planted fault by its rule, and has no finding for manifests that follow all advice.
+//! Tests that `squall test` finds each planted fault with the expected rule, and reports no problems for manifests that
+//! follow all recommendations.
 
 use std::path::Path;
 
@@ -9,7 +10,7 @@ use squall_tests::Ctl;
 
 use crate::ALONE;
 
-/// A stack that follows all advice.
+/// Manifests that follow all recommendations.
 const GOOD: &str = "
 apiVersion: apps/v1
 kind: Deployment
@@ -46,7 +47,7 @@ kind: PodDisruptionBudget
 metadata: {name: web}
 spec: {maxUnavailable: 1, selector: {matchLabels: {app: web}}}
 ";
-/// What it connects to, for the faults that are about that.
+/// The back end of `web`, for the faults that involve a back end.
 const CACHE: &str = "
 apiVersion: apps/v1
 kind: Deployment
@@ -64,7 +65,7 @@ spec: {selector: {app: cache}, ports: [{port: 6379}]}
 ";
 const PLANTED: &str = include_str!("../../fixtures/planted.yaml");
 
-/// Returns the exit code and the result of a test of these manifests.
+/// Runs `squall test` on the manifests, and returns the exit code and the JSON report.
 async fn report(folder: &Path, text: &str, flags: &str) -> anyhow::Result<(i32, Value)> {
     std::fs::write(folder.join("k8s.yaml"), text)?;
     let output = Ctl::in_folder(folder)?.run(format!("test k8s.yaml -o json {flags}").trim_end()).await?;

@@ -1,6 +1,6 @@
-//! `squall test` as a step in CI: whole repositories, the project file, baselines, limits and signals.
+//! Tests `squall test` as a CI step: whole repositories, the project file, baselines, limits and signals.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::path::Path;
@@ -14,13 +14,14 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 
 use crate::ALONE;
 
-/// A Deployment without a preStop hook, its baseline of format 1, and its result, as release 7c5fff9 wrote them.
+/// A Deployment without a preStop hook, with the baseline (format 1) and result that release 7c5fff9 wrote for it.
 const WEB: &str = include_str!("../../fixtures/7c5fff9/web.yaml");
 const OLD_BASELINE: &str = include_str!("../../fixtures/7c5fff9/baseline.txt");
 const OLD_RESULT: &str = include_str!("../../fixtures/7c5fff9/result.json");
 const ROLLOUT: &str = "{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: shop}}";
 
-/// Returns a repository with some files, and `squall` in it, with Helm and kubectl if `.ci/run` has installed them.
+/// Creates a repository with the given files. The returned [`Ctl`] finds Helm and kubectl if `.ci/run` has installed
+/// them.
 fn repository(files: &[(&str, &str)]) -> (TempDir, Ctl) {
     let directory = tempfile::tempdir().unwrap();
     for (name, text) in [(".git/HEAD", ""), ("tmp/.keep", "")].iter().chain(files) {
@@ -34,7 +35,7 @@ fn repository(files: &[(&str, &str)]) -> (TempDir, Ctl) {
     (directory, ctl)
 }
 
-/// Collects the paths of the keys of a JSON value. The first item stands for its list.
+/// Returns the JSON pointers of all leaves. Only the first item of each list is visited.
 fn keys(value: &Value, path: &str) -> Vec<String> {
     match value {
         Value::Object(fields) => {
@@ -61,7 +62,7 @@ async fn the_baseline_and_the_json_keys_of_an_earlier_release_still_work() {
 #[tokio::test]
 async fn charts_overlays_and_plain_manifests_are_found_and_tested_separately() {
     let _alone = ALONE.lock().await;
-    // With one pod, a drain always shows the missing budget.
+    // With one replica, a drain always exposes the missing PodDisruptionBudget.
     let template = WEB
         .replace("replicas: 3", "replicas: 1")
         .replace("{name: web}", "{name: {{ .Release.Name }}-web, namespace: {{ .Release.Namespace }} }");

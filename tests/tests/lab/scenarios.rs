@@ -1,6 +1,6 @@
-//! Tests what users write: scenarios that show an outage, and the reason that the verdict gives; and faults at the API.
+//! Tests user-written scenarios that cause an outage, the reasons in their verdicts, and API faults.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use std::time::Instant;
 
@@ -12,7 +12,7 @@ use tempfile::TempDir;
 
 use crate::ALONE;
 
-/// A Deployment and its service, for the scenarios below: `{app}` stands for the Deployment's spec.
+/// Returns the steps that create a Deployment with the given spec, expose it as a Service and put it under load.
 fn app(spec: &str) -> String {
     format!(
         "  - apply:
@@ -74,7 +74,7 @@ async fn run(text: &str) -> Run {
     Run { outcome, reasons, output, _folder: folder }
 }
 
-/// On a machine that is too busy, the verdict blames nobody for what came late. It says what it saw all the same.
+/// Returns whether the run was inconclusive because the machine was too busy. The verdict still lists its observations.
 fn is_unsure(run: &Run) -> bool {
     run.outcome == "inconclusive" && run.reasons.starts_with("this machine was too busy")
 }
@@ -86,7 +86,7 @@ fn assert_says(run: &Run, outcome: &str, parts: &[&str]) {
     }
 }
 
-/// Nobody asked for a number of failed requests: without a ready pod, it is no pass all the same.
+/// The scenario sets no limit on failed requests, but a period without a ready pod still prevents a pass.
 #[tokio::test]
 async fn a_rollout_without_a_surge_of_one_replica_is_degraded() {
     let _alone = ALONE.lock().await;
@@ -143,7 +143,7 @@ async fn an_app_that_is_slow_to_listen_is_restarted_by_its_probe_and_blamed_on_i
     assert_says(&run, "fail", &parts);
 }
 
-/// A node dies in the middle of a rollout whose pods all leave in time.
+/// A node fails before a rollout in which every pod shuts down gracefully.
 #[tokio::test]
 async fn a_dead_node_is_charged_with_what_it_costs_and_not_a_pod_that_left_in_time() {
     let _alone = ALONE.lock().await;
@@ -159,7 +159,7 @@ async fn a_dead_node_is_charged_with_what_it_costs_and_not_a_pod_that_left_in_ti
     assert!(of_fault * 10 >= lost.len() * 9, "{of_fault} of {}:\n{}", lost.len(), run.reasons);
 }
 
-/// Each arm reaches its service in another way; the last one has a program that ends at once.
+/// Each arm reaches its Service in a different way. The last arm runs a program that exits immediately.
 #[tokio::test]
 async fn a_load_reaches_every_service_and_a_dead_program_ends_its_arm() {
     let _alone = ALONE.lock().await;
@@ -198,7 +198,7 @@ async fn a_load_reaches_every_service_and_a_dead_program_ends_its_arm() {
     assert!(!run.reasons.contains("ingress"), "{}", run.reasons);
 }
 
-/// Its expectations would wait for a minute each.
+/// If the arm continued, each expectation would wait for a minute.
 #[tokio::test]
 async fn an_arm_whose_step_fails_ends_at_once_and_names_the_step_and_its_last_line() {
     let _alone = ALONE.lock().await;
@@ -231,7 +231,7 @@ async fn a_mistake_in_an_image_an_object_or_a_node_is_found_before_anything_star
     }
 }
 
-/// The shipped examples are files as users write them.
+/// The bundled examples are ordinary scenario files.
 #[tokio::test]
 async fn an_example_runs_as_a_file_from_another_folder() {
     let _alone = ALONE.lock().await;
@@ -242,7 +242,7 @@ async fn an_example_runs_as_a_file_from_another_folder() {
     assert_eq!(output.code, 0, "{}\n{}", output.stdout, output.stderr);
 }
 
-/// A cluster whose admin meets faults at the API, about config maps.
+/// A cluster in which API faults are injected into the admin's ConfigMap requests.
 struct Tapped {
     lab: Lab,
     cluster: tokio::sync::Mutex<Cluster>,
@@ -252,7 +252,7 @@ struct Tapped {
 const MAPS: &str = "/api/v1/namespaces/default/configmaps";
 
 impl Tapped {
-    /// Does something under a fault, and returns that with whether the fault took effect.
+    /// Runs `work` while the fault is active. Returns the result and whether the fault took effect.
     async fn under<T>(&self, mut fault: Value, work: impl Future<Output = T>) -> (T, bool) {
         (fault["user"], fault["kind"]) = ("admin".into(), "ConfigMap".into());
         let fault: Fault = serde_json::from_value(json!({"api": fault})).unwrap();
@@ -262,7 +262,7 @@ impl Tapped {
         (result.unwrap(), active.heal(&scene).await.unwrap().bit)
     }
 
-    /// Creates a config map at one apiserver. Returns the status, or 0 without an answer.
+    /// Creates a ConfigMap through one apiserver. Returns the status code, or 0 if there is no response.
     async fn create(&self, member: usize, name: &str) -> u16 {
         let (rest, map) = (Rest::of_member(&self.lab, member).unwrap(), json!({"metadata": {"name": name}}));
         rest.send("POST", MAPS, "application/json", &map).await.map_or(0, |(code, _)| code)

@@ -1,4 +1,4 @@
-//! Tests the commands that play one fixed story: the demo, and the store under faults for up to a minute.
+//! Tests `demo`, and `soak` runs of up to a minute.
 
 use rustix::process::Signal;
 use serde_json::Value;
@@ -13,7 +13,7 @@ async fn nothing_acknowledged_is_lost() {
     let _alone = ALONE.lock().await;
     let folder = tempfile::tempdir().unwrap();
     let ctl = Ctl::in_folder(folder.path()).unwrap();
-    // A different seed each day would find more; this one is repeatable, and the timing varies anyway.
+    // A random seed would find more bugs, but a fixed seed is reproducible, and the timing varies anyway.
     let output = ctl.run("soak --seed 20 --writes 4000 --faults 20 --writers 8 -o json").await.unwrap();
     assert_eq!(output.code, 0, "{}\n{}", output.stdout, output.stderr);
     let report: Value = serde_json::from_str(&output.stdout).unwrap();
@@ -42,7 +42,7 @@ async fn a_soak_lasts_as_long_as_it_is_told_to() {
     }
 }
 
-/// The verdict covers the time until then, and no process or file remains.
+/// The verdict covers the time up to the interrupt, and no process or file remains.
 #[tokio::test]
 async fn an_interrupted_soak_gives_its_verdict() {
     let _alone = ALONE.lock().await;

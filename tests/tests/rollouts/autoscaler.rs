@@ -1,6 +1,6 @@
-//! Tests that a Deployment follows the load of its pods: what they say, and what they are measured to use.
+//! Tests that the HorizontalPodAutoscaler scales a Deployment by CPU usage, both annotated and measured.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::net::SocketAddr;
 
@@ -9,7 +9,7 @@ use squall_api::core::v1::{Pod, Service};
 use squall_client::Api;
 use squall_tests::{Lab, Traffic, holds, wait_for};
 
-/// Each pod should use half of what it requests.
+/// An autoscaled Deployment with a target of 50% CPU utilization.
 const APP: &str = "
 apiVersion: v1
 kind: Service

@@ -1,10 +1,10 @@
-//! Tests that claims get their volumes, that pods wait for theirs, and that pods of higher priority find room.
+//! Tests volume binding and attachment, pods that wait for their volumes, and preemption.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use squall_tests::{Ctl, Lab, holds, wait_for};
 
-/// A claim of a class that is made on the spot, and one of the default class, which waits for its pod.
+/// One claim that is provisioned immediately, and one of the default class, which waits for its first consumer.
 const CLAIMS: &str = "
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
@@ -36,7 +36,7 @@ fn pod(name: &str, claim: &str) -> String {
     POD.replace("NAME", name).replace("CLAIM", claim)
 }
 
-/// Waits until a command prints this.
+/// Waits until `command` prints exactly `expected`.
 async fn says(ctl: &Ctl, command: &str, expected: &str) {
     wait_for(command, || async {
         let output = ctl.run(command).await.unwrap();
@@ -96,7 +96,7 @@ async fn every_claim_is_bound_once_although_the_binder_dies() {
     let leader = lab.elected().await.unwrap();
     create(&ctl, &(0..20).map(claim).collect::<String>()).await;
     lab.cluster.kill(leader).unwrap();
-    wait_for("every claim to have a volume of its own", || async {
+    wait_for("every claim to be bound to a distinct volume", || async {
         let found = ctl.succeed("get pvc -o jsonpath={.items[*].spec.volumeName}").await.unwrap().stdout;
         let mut volumes: Vec<&str> = found.split_whitespace().collect();
         volumes.sort_unstable();
@@ -130,7 +130,7 @@ async fn a_pod_of_higher_priority_takes_the_place_of_another() {
     assert!(events.contains("Preempted by pod "), "{events}");
 }
 
-/// A pod on a node, with the disk of the class that is made on the spot.
+/// Returns a pod that is pinned to a node and mounts the claim `now`.
 fn with_disk(node: usize) -> String {
     format!(
         "

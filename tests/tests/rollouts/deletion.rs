@@ -1,21 +1,20 @@
-//! Tests that what is deleted goes, with everything in it and below it, and that what hangs says why.
+//! Tests that deletion cascades to namespace contents and dependents, and that a stuck deletion is explained.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::{Value, json};
 use squall_api::{Kind, Object};
 use squall_client::{ResourceRef, manifest};
 use squall_tests::{Lab, holds, wait_for};
 
-/// Creates an object in its own namespace.
+/// Creates an object in the namespace that its metadata names.
 async fn create(lab: &Lab, kind: Kind, json: Value) {
     let object = Object::from_json(kind, json).unwrap();
     let collection = ResourceRef::collection(kind, &object.meta().namespace);
     lab.client.create(&collection, manifest(&object), Default::default()).await.unwrap();
 }
 
-/// A hundred namespaces are deleted right after an object was created in each: nobody has had time to put a finalizer on
-/// them.
+/// Deletes each of 100 namespaces right after creating an object in it, before any controller could add a finalizer.
 #[tokio::test]
 async fn namespaces_deleted_at_once_leave_nothing_behind() {
     let lab = Lab::of(1, 1, 1).await.unwrap();
@@ -37,7 +36,7 @@ async fn namespaces_deleted_at_once_leave_nothing_behind() {
     let maps = lab.client.list(&everywhere, "", "", "").await.unwrap().1;
     let left: Vec<&str> =
         maps.iter().map(|map| map.meta().namespace.as_str()).filter(|n| n.starts_with("shop")).collect();
-    assert!(left.is_empty(), "config maps live on in no namespace: {left:?}");
+    assert!(left.is_empty(), "ConfigMaps outlived their namespaces: {left:?}");
 }
 
 #[tokio::test]
@@ -51,7 +50,7 @@ async fn a_namespace_that_hangs_says_why() {
     ctl.run("delete namespace stuck --wait=false").await.unwrap();
     let finalizers =
         "Some content in the namespace has finalizers remaining: example.com/audit in 1 resource instances";
-    wait_for("the reason", || async {
+    wait_for("`why` to name the finalizer", || async {
         let said = ctl.run("why namespace stuck").await.unwrap().stdout;
         holds(said.contains("finalizers off its objects") && said.contains(finalizers), said)
     })
@@ -88,7 +87,7 @@ async fn a_circle_of_owners_goes_in_the_foreground() {
         ctl.succeed(&format!("patch configmap {name} -p {patch}")).await.unwrap();
     }
     ctl.run("delete configmap a --cascade=foreground --wait=false").await.unwrap();
-    wait_for("the circle to be gone", || async {
+    wait_for("the objects in the cycle to be deleted", || async {
         let left = ctl.run("get configmaps").await.unwrap().stdout;
         holds(!names.iter().any(|name| left.lines().any(|line| line.starts_with(&format!("{name} ")))), left)
     })
@@ -96,7 +95,7 @@ async fn a_circle_of_owners_goes_in_the_foreground() {
     .unwrap();
 }
 
-/// The collector knows nothing of a secret but its owners and finalizers.
+/// The garbage collector sees only the owners and finalizers of a Secret, and must not drop its other fields.
 #[tokio::test]
 async fn an_orphaned_secret_keeps_all_but_its_owner() {
     let lab = Lab::of(1, 1, 0).await.unwrap();
@@ -106,11 +105,11 @@ async fn an_orphaned_secret_keeps_all_but_its_owner() {
     let owners = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "owner", "uid": uid}]);
     let metadata = json!({"name": "key", "namespace": "default", "annotations": {"a": "b"}, "ownerReferences": owners});
     create(&lab, Kind::Secret, json!({"metadata": metadata, "data": {"key": "c2VjcmV0"}})).await;
-    // The collector has seen the secret once it has collected a later one.
+    // Once the collector has deleted a later Secret, it has also seen the first one.
     let lost = json!([{"apiVersion": "v1", "kind": "ConfigMap", "name": "gone", "uid": "0"}]);
     let metadata = json!({"name": "lost", "namespace": "default", "ownerReferences": lost});
     create(&lab, Kind::Secret, json!({"metadata": metadata})).await;
-    wait_for("the secret without an owner to go", || async {
+    wait_for("the Secret with a missing owner to be collected", || async {
         let secrets = lab.list(Kind::Secret).await.unwrap();
         holds(secrets.len() == 1, secrets.len())
     })

@@ -1,11 +1,17 @@
-//! Tests bugs reported for Kubernetes, each named by its report, on real processes. Those that need no processes are
-//! next to the code that avoids them: kubernetes 129795 and cluster-api 13649 (`runtime/controller.rs`), 28145, 29357
-//! and 98457 (`deployment/traces.rs`, `proportional.rs`), 29229 and 108266 (`availability.rs`, `replicas/plan.rs`), 42649,
-//! 45825, 57853, 63371 and 118724 (`cron_job/traces.rs`, and `schedule/times.rs` of the API), 118587, 118823, 123232 and
-//! 124388 (`daemon_set/traces.rs`), 57865, 67250, 75498, 78853, 123918 and 137409 (`stateful_set`, and 67250 in
-//! `stateful_set.rs` here too), 61998 (`revisions.rs`).
+//! Regression tests, on real processes, for bugs reported against Kubernetes. Each test is named after its upstream
+//! issue.
+//!
+//! Bugs that can be tested without processes are tested next to the code that avoids them:
+//!
+//! - kubernetes 129795 and cluster-api 13649: `runtime/controller.rs`
+//! - 28145, 29357 and 98457: `deployment/traces.rs`, `proportional.rs`
+//! - 29229 and 108266: `availability.rs`, `replicas/plan.rs`
+//! - 42649, 45825, 57853, 63371 and 118724: `cron_job/traces.rs`, and `schedule/times.rs` in the API crate
+//! - 118587, 118823, 123232 and 124388: `daemon_set/traces.rs`
+//! - 57865, 67250, 75498, 78853, 123918 and 137409: `stateful_set` (67250 also in `stateful_set.rs` in this directory)
+//! - 61998: `revisions.rs`
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::time::{Duration, Instant};
 
@@ -19,7 +25,7 @@ use squall_tests::{Lab, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
 
-/// Returns every state of the objects of a kind since a revision.
+/// Returns every version of the objects of a kind after the revision `since`.
 async fn history(lab: &Lab, kind: Kind, since: u64) -> Vec<Object> {
     let selection = Selection { namespace: "default".to_owned(), ..Selection::all(kind) };
     let mut watch = Watch::after(lab.client.clone(), selection, since);
@@ -36,7 +42,7 @@ async fn history(lab: &Lab, kind: Kind, since: u64) -> Vec<Object> {
     }
 }
 
-/// Writes an object and returns the revision of the write.
+/// Returns the current revision, by writing an object.
 async fn revision(lab: &Lab) -> u64 {
     let maps: Api<ConfigMap> = Api::new(lab.client.clone(), "default");
     let mut map = ConfigMap::default();
@@ -44,10 +50,10 @@ async fn revision(lab: &Lab) -> u64 {
     maps.create(map).await.unwrap().metadata.resource_version.parse().unwrap()
 }
 
-/// Waits until the Lease of each node has been renewed after this moment.
+/// Waits until every node has renewed its Lease later than `after`.
 async fn nodes_are_heard(lab: &Lab, nodes: usize, after: jiff::Timestamp) {
     let leases: Api<Lease> = Api::new(lab.client.clone(), "kube-node-lease");
-    wait_for("all nodes to be heard", || async {
+    wait_for("all nodes to renew their Leases", || async {
         let all = leases.list("", "").await.map_err(|error| error.to_string())?;
         let renewed = |lease: &Lease| lease.spec.renew_time.is_some_and(|time| time.timestamp() > after);
         let heard = all.iter().filter(|lease| renewed(lease)).count();
@@ -57,7 +63,7 @@ async fn nodes_are_heard(lab: &Lab, nodes: usize, after: jiff::Timestamp) {
     .unwrap();
 }
 
-/// A list from an apiserver that lagged behind made a controller go back in time.
+/// Upstream, a list from a lagging apiserver made a controller see older state.
 #[tokio::test]
 async fn kubernetes_59848_a_list_is_never_stale() {
     let lab = Lab::of(3, 1, 0).await.unwrap();
@@ -77,7 +83,7 @@ async fn kubernetes_59848_a_list_is_never_stale() {
     }
 }
 
-/// While no kubelet could report, all nodes became unready and every service lost its endpoints.
+/// Upstream, while no kubelet could report, all nodes became unready and every Service lost its endpoints.
 #[tokio::test]
 async fn kubernetes_77864_an_outage_does_not_empty_endpoints() {
     let lab = Lab::start().await.unwrap();
@@ -90,16 +96,16 @@ async fn kubernetes_77864_an_outage_does_not_empty_endpoints() {
         lab.cluster.members().into_iter().filter(|member| member.role == Role::Kubelet).collect();
     kubelets.iter().for_each(|member| lab.cluster.pause(*member).unwrap());
     let nodes: Api<Node> = Api::new(lab.client.clone(), "");
-    wait_for("all nodes to be marked", || async {
+    wait_for("all nodes to be tainted", || async {
         let marked = |node: &Node| node.spec.taints.iter().any(|taint| taint.key.ends_with("/unreachable"));
         let count = nodes.list("", "").await.map_err(|error| error.to_string())?.iter().filter(|n| marked(n)).count();
         holds(count == 3, count.to_string())
     })
     .await
     .unwrap();
-    // The controller checks each node several more times.
+    // Let the controller check each node several more times.
     let start = Instant::now();
-    wait_for("the controller to have looked again", || async {
+    wait_for("the controller to check the nodes again", || async {
         holds(start.elapsed() > Duration::from_secs(2), start.elapsed())
     })
     .await
@@ -107,14 +113,14 @@ async fn kubernetes_77864_an_outage_does_not_empty_endpoints() {
     kubelets.iter().for_each(|member| lab.cluster.resume(*member).unwrap());
     nodes_are_heard(&lab, 3, jiff::Timestamp::now()).await;
     for object in history(&lab, Kind::EndpointSlice, since).await {
-        let Object::EndpointSlice(slice) = object else { unreachable!("a slice") };
+        let Object::EndpointSlice(slice) = object else { unreachable!("expected an EndpointSlice") };
         let ready = slice.endpoints.iter().filter(|endpoint| endpoint.conditions.ready == Some(true)).count();
         assert!(!slice.metadata.name.starts_with("kubia") || ready == 3, "{:?}", slice.endpoints);
     }
-    assert_eq!(uids(lab.list(Kind::Pod).await.unwrap()), before, "nobody was evicted");
+    assert_eq!(uids(lab.list(Kind::Pod).await.unwrap()), before, "no pod should be evicted");
 }
 
-/// A restarted kubelet reported its pods as not ready until they had been probed again.
+/// Upstream, a restarted kubelet reported its pods as not ready until it had probed them again.
 #[tokio::test]
 async fn kubernetes_100277_a_kubelet_that_comes_back_leaves_readiness_alone() {
     let mut lab = Lab::of(1, 1, 1).await.unwrap();
@@ -134,14 +140,14 @@ async fn kubernetes_100277_a_kubelet_that_comes_back_leaves_readiness_alone() {
         lab.cluster.start(kubelet).unwrap();
         nodes_are_heard(&lab, 1, killed).await;
     }
-    // Once the kubelet has taken part in a change, it has sent all its reports about its pods.
+    // Once the kubelet has handled a new pod, it has also sent its status updates for the existing pods.
     lab.deployments().patch("kubia", &serde_json::json!({"spec": {"replicas": 4}})).await.unwrap();
     lab.rolled_out("kubia").await.unwrap();
     for object in history(&lab, Kind::Pod, since).await {
         let pod = Pod::try_from(object).unwrap();
         assert!(
             is_pod_ready(&pod) || !first.contains(&pod.metadata.uid),
-            "{} is not ready any more",
+            "{} is no longer ready",
             pod.metadata.name
         );
     }

@@ -1,6 +1,6 @@
-//! Tests that containers have files: those of their volumes, as long as these live, and their own.
+//! Tests the file system of containers: volume contents, which last as long as the volume, and container-local files.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use squall_tests::{Ctl, Lab, holds, wait_for};
 
@@ -55,7 +55,7 @@ spec:
 
 const SETTINGS: &str = "{apiVersion: v1, kind: ConfigMap, metadata: {name: settings}, data: {color: red}}";
 
-/// Waits until a command prints a line.
+/// Waits until the output of `command` contains `line`, and returns the output.
 async fn says(ctl: &Ctl, command: &str, line: &str) -> String {
     wait_for(line, || async {
         let output = ctl.run(command).await.unwrap();
@@ -95,7 +95,7 @@ async fn a_container_reads_its_volumes_and_waits_for_what_is_missing() {
     }
 
     ctl.succeed("patch configmap settings -p {\"data\":{\"color\":\"blue\"}}").await.unwrap();
-    // A change of the pod brings its volumes up to date without the usual delay.
+    // Changing the pod refreshes its volumes without the usual delay.
     ctl.succeed("annotate pod reader changed=yes").await.unwrap();
     says(&ctl, "logs reader -c main --tail=3", "color blue red").await;
 }
@@ -112,7 +112,7 @@ metadata: {name: data}
 spec: {storageClassName: shared, accessModes: [ReadWriteMany], resources: {requests: {storage: 1Gi}}}
 ";
 
-/// A pod that adds its name to a file of the claim, and prints the file.
+/// Returns a pod that appends its name to a file on the claim and prints the file.
 fn guest(node: usize) -> String {
     format!(
         "

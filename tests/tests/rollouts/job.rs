@@ -1,7 +1,7 @@
-//! Tests that Jobs run to their end: once for each completion, though their controllers die, and not for ever if they fail. A
-//! time of a CronJob's schedule starts one Job, whatever its controllers and their clocks go through.
+//! Tests Jobs and CronJobs. A Job runs once per completion despite controller crashes, and stops retrying at its
+//! backoff limit. A CronJob starts one Job per scheduled time despite crashes and clock jumps.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::BTreeSet;
 
@@ -51,7 +51,7 @@ async fn status(ctl: &Ctl, job: &str) -> Value {
     serde_json::from_str::<Value>(&output).unwrap()["status"].take()
 }
 
-/// The pods that wait to be counted.
+/// Returns the pods that still have a finalizer because their Job has not counted them.
 async fn held(lab: &Lab) -> Vec<String> {
     let pods: Vec<Pod> = Api::new(lab.client.clone(), "default").list("", "").await.unwrap();
     let held = pods.into_iter().filter(|pod| !pod.metadata.finalizers.is_empty());
@@ -77,7 +77,7 @@ async fn a_job_ends_as_its_pods_do() {
     assert_eq!(held(&lab).await, Vec::<String>::new());
 
     ctl.succeed("delete job quick now broken").await.unwrap();
-    wait_for("the pods to go with their jobs", || async {
+    wait_for("the pods of the deleted Jobs to be collected", || async {
         let pods = ctl.succeed("get pods -o name").await.unwrap().stdout;
         holds(pods.is_empty(), pods)
     })
@@ -91,7 +91,7 @@ async fn each_index_runs_once_though_the_controllers_die() {
     let ctl = lab.ctl().unwrap();
     lab.create(SUMS).await.unwrap();
     for part in [1, 4, 7] {
-        wait_for("some parts to be done", || async {
+        wait_for("some indexes to complete", || async {
             let status = status(&ctl, "sums").await;
             holds(status["succeeded"].as_i64() >= Some(part), status)
         })
@@ -132,9 +132,9 @@ fn uids(objects: &Value) -> BTreeSet<String> {
     objects.map(|object| object.pointer("/metadata/uid").unwrap_or(&object["uid"]).to_string()).collect()
 }
 
-/// Waits until the CronJob has so many Jobs, and lists them as active. Returns their uids.
+/// Waits until the CronJob has `count` Jobs and lists them as active. Returns their UIDs.
 async fn jobs(ctl: &Ctl, count: usize) -> BTreeSet<String> {
-    wait_for("the jobs to be started and noted", || async {
+    wait_for("the Jobs to be created and listed as active", || async {
         let jobs = uids(&get(ctl, "jobs").await?["items"]);
         let status = &get(ctl, "cronjob backup").await?["status"];
         holds(jobs.len() == count && jobs == uids(&status["active"]), format!("{jobs:?}, {status}")).map(|()| jobs)
@@ -150,7 +150,7 @@ async fn a_night_has_one_backup_though_clocks_jump_and_controllers_die() {
     assert_eq!(ctl.run_with("apply -f -", SCHEDULED).await.unwrap().code, 0);
     ctl.succeed("fault clock controller-managers 24h").await.unwrap();
     let first = jobs(&ctl, 1).await;
-    // The clocks go back by a day, and another controller sees the same night once more.
+    // The clocks go back by a day, and a new leader passes the same scheduled time again.
     ctl.succeed("fault kill controller-leader").await.unwrap();
     ctl.succeed("fault heal --all").await.unwrap();
     ctl.succeed("fault clock controller-managers 24h").await.unwrap();

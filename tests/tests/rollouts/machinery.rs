@@ -1,6 +1,6 @@
-//! Tests pods, nodes and services on real processes, as an SRE sees them.
+//! Tests the observable behavior of pods, nodes and Services on real processes.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::json;
 use squall_api::apps::v1::ReplicaSet;
@@ -29,7 +29,7 @@ async fn reasons(lab: &Lab, name: &str) -> Vec<String> {
     events.into_iter().filter_map(of).collect()
 }
 
-/// Chapter section 9.3.6: the probe stops a bad version by itself.
+/// Chapter section 9.3.6: the readiness probe alone stops the rollout of a bad version.
 #[tokio::test]
 async fn a_bad_version_is_stopped_by_its_probe_and_undone() {
     let lab = Lab::start().await.unwrap();
@@ -46,7 +46,7 @@ async fn a_bad_version_is_stopped_by_its_probe_and_undone() {
     .unwrap();
     let ctl = lab.ctl().unwrap();
     ctl.run(&format!("apply -f {}", file.display())).await.unwrap();
-    wait_for("the deadline of the rollout", || async {
+    wait_for("the progress deadline to be exceeded", || async {
         let status = lab.deployments().get("kubia").await.map_err(|error| error.to_string())?.status;
         let exceeded = status.conditions.iter().any(|condition| condition.reason == "ProgressDeadlineExceeded");
         holds(exceeded, format!("{:?}", status.conditions))
@@ -60,7 +60,7 @@ async fn a_bad_version_is_stopped_by_its_probe_and_undone() {
         "one canary, unready"
     );
     let traffic = Traffic::start(address, 2);
-    wait_for("answers", || async { holds(traffic.tally().answered() > 200, traffic.tally()) }).await.unwrap();
+    wait_for("responses", || async { holds(traffic.tally().answered() > 200, traffic.tally()) }).await.unwrap();
     let undone = ctl.run("rollout undo deployment kubia").await.unwrap();
     assert_eq!(undone.code, 0, "{}", undone.stderr);
     lab.rolled_out("kubia").await.unwrap();
@@ -87,11 +87,11 @@ async fn a_bad_version_without_a_probe_goes_out_and_is_rolled_back() {
     assert_eq!(undone.code, 0, "{}", undone.stderr);
     lab.rolled_out("kubia").await.unwrap();
     let address = lab.service_address().await.unwrap();
-    // Without a probe, a pod gets requests before it listens.
-    wait_for("v1 to answer, and nothing else", || async {
+    // Without a readiness probe, a pod gets requests before it listens.
+    wait_for("only v1 to respond", || async {
         let traffic = Traffic::start(address, 1);
         let enough = || async { holds(traffic.tally().answered() + traffic.tally().failed > 20, traffic.tally()) };
-        wait_for("some answers", enough).await.map_err(|error| format!("{error:?}"))?;
+        wait_for("some responses", enough).await.map_err(|error| format!("{error:?}"))?;
         let tally = traffic.end().await;
         holds(tally.failed == 0 && tally.by_version.keys().eq(["v1"]), format!("{tally:?}"))
     })
@@ -192,7 +192,7 @@ async fn pods_live_as_their_containers_do() {
         ("live", vec!["Unhealthy", "Killing"]),
         ("missing", vec!["Pulling", "Failed", "BackOff"]),
         ("never", vec!["ErrImageNeverPull", "Failed"]),
-        // Another pod may have brought the image.
+        // `Pulling` is not expected: another pod may have pulled the image already.
         ("job", vec!["Scheduled", "Pulled", "Created", "Started"]),
         ("late", vec!["DeadlineExceeded", "Killing"]),
         ("reads", vec!["Pulled", "Failed"]),
@@ -234,7 +234,7 @@ async fn a_lost_node_is_given_up_and_leaves_no_zombie_when_it_comes_back() {
     assert_eq!(on_node().await.len(), 1, "one pod on each node");
     let lost = lab.cluster.named("node-2").unwrap();
     lab.cluster.kill_all(&lost).unwrap();
-    wait_for("its pod to be replaced", || async {
+    wait_for("the lost node's pod to be replaced", || async {
         let all = pods(&lab).list("", "").await.map_err(|error| error.to_string())?;
         let elsewhere = all.iter().filter(|pod| pod.spec.node_name != "node-2" && is_pod_ready(pod)).count();
         holds(elsewhere == 3, format!("{elsewhere} of {}", all.len()))
@@ -299,7 +299,7 @@ async fn a_budget_counts_and_endpoints_follow() {
     .unwrap();
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
     services.delete("kubia", DeleteParams::default()).await.unwrap();
-    wait_for("the endpoints to go with their service", || async {
+    wait_for("the endpoints of the deleted Service to be removed", || async {
         let (slices, left) = (lab.list(Kind::EndpointSlice).await.unwrap(), endpoints.list("", "").await.unwrap());
         let of_kubia = slices.iter().filter(|slice| slice.meta().name.starts_with("kubia")).count();
         holds(of_kubia == 0 && left.iter().all(|one| one.metadata.name != "kubia"), of_kubia)
@@ -308,7 +308,7 @@ async fn a_budget_counts_and_endpoints_follow() {
     .unwrap();
 }
 
-/// Evicts a pod that a finalizer holds: it says why it goes.
+/// Evicts a pod that a finalizer keeps alive, and asserts that the pod has the `DisruptionTarget` condition.
 async fn evicted(lab: &Lab) {
     let name = pods(lab).list("", "").await.unwrap()[0].metadata.name.clone();
     pods(lab).patch(&name, &json!({"metadata": {"finalizers": ["squall.dev/test"]}})).await.unwrap();
@@ -366,7 +366,7 @@ async fn an_orphan_is_adopted_and_nothing_is_left_behind() {
     let before = uids().await;
     ctl.run("delete deployment kubia --cascade=orphan").await.unwrap();
     let sets: Api<ReplicaSet> = Api::new(lab.client.clone(), "default");
-    wait_for("the set to be an orphan", || async {
+    wait_for("the ReplicaSet to be orphaned", || async {
         let set = sets.list("", "").await.unwrap().remove(0);
         holds(set.metadata.owner_references.is_empty(), set.metadata.owner_references)
     })
@@ -374,7 +374,7 @@ async fn an_orphan_is_adopted_and_nothing_is_left_behind() {
     .unwrap();
     lab.create(KUBIA_ALONE).await.unwrap();
     lab.rolled_out("kubia").await.unwrap();
-    assert_eq!(uids().await, before, "the pods were adopted with their set");
+    assert_eq!(uids().await, before, "the pods should be adopted with their ReplicaSet");
     ctl.run("delete deployment kubia --cascade=foreground").await.unwrap();
     wait_for("everything to be gone", || async {
         let left = (lab.list(Kind::ReplicaSet).await.unwrap().len(), lab.list(Kind::Pod).await.unwrap().len());
@@ -423,7 +423,7 @@ async fn a_node_that_is_deleted_registers_again() {
     let nodes: Api<Node> = Api::new(lab.client.clone(), "");
     let before = nodes.get("node-1").await.unwrap().metadata.uid;
     nodes.delete("node-1", DeleteParams::default()).await.unwrap();
-    wait_for("the node to be there again", || async {
+    wait_for("the node to register again", || async {
         let node = nodes.get("node-1").await.map_err(|error| error.to_string())?;
         let ready = node.status.conditions.iter().any(|c| c.r#type == "Ready" && c.status == "True");
         holds(ready && node.metadata.uid != before, node.metadata.uid)

@@ -1,4 +1,4 @@
-//! Rollouts and the machinery under them, on real processes.
+//! Tests of rollouts and the controllers, kubelets and runtimes behind them, on real processes.
 
 mod autoscaler;
 mod claims;

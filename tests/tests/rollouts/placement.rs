@@ -1,6 +1,6 @@
-//! Tests on which nodes pods run: those that the scheduler places, and those of a DaemonSet.
+//! Tests where pods run, both for scheduled pods and for DaemonSets.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use serde_json::json;
 use squall_api::core::v1::{Node, Pod};
@@ -20,7 +20,7 @@ spec:
     spec: {containers: [{name: nodejs, image: 'luksa/kubia:v1'}]}
 ";
 
-/// Waits until there is one ready pod with this image on each of these nodes, and no other.
+/// Waits until the only pods are one ready pod with `image` on each of `nodes`.
 async fn covered(lab: &Lab, nodes: &[&str], image: &str) {
     let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
     let expected: Vec<String> = nodes.iter().map(|node| format!("{node} {image} true")).collect();
@@ -56,7 +56,7 @@ async fn a_daemon_set_covers_the_nodes_and_follows_them() {
     lab.cluster.kill_all(&lost).unwrap();
     ctl.succeed("delete node node-2").await.unwrap();
     covered(&lab, &["node-0", "node-1"], "luksa/kubia:v2").await;
-    wait_for("the lost node not to count", || async {
+    wait_for("the deleted node to leave the desired count", || async {
         let desired = ctl.succeed("get daemonset agent -o jsonpath={.status.desiredNumberScheduled}").await.unwrap();
         holds(desired.stdout == "2", desired.stdout)
     })
@@ -100,7 +100,7 @@ async fn a_pod_knows_the_zone_of_its_node_and_is_moved_by_nobody() {
     let moved = pods.patch("gated", &json!({"spec": {"schedulingGates": null, "nodeName": "node-1"}})).await;
     assert!(moved.unwrap_err().to_string().contains("pod updates may not change fields other than"));
     pods.patch("gated", &json!({"spec": {"schedulingGates": null}})).await.unwrap();
-    wait_for("the pod to pass its gate", || async {
+    wait_for("the ungated pod to be scheduled", || async {
         let pod = pods.get("gated").await.map_err(|error| error.to_string())?;
         holds(!pod.spec.node_name.is_empty(), format!("{:?}", pod.status.conditions))
     })

@@ -1,6 +1,7 @@
-//! Real programs in pods: in rooms where Linux allows them, and as plain processes. The programs are those of the machine.
+//! Tests pods that run real programs, in namespace sandboxes where Linux allows them and as unsandboxed processes. The
+//! programs come from the host.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::net::TcpListener;
@@ -17,7 +18,7 @@ use tokio::io::AsyncWriteExt;
 
 const EXAMPLES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../examples/processes");
 
-/// A cluster in a folder of its own.
+/// A cluster in its own directory.
 struct Place {
     scratch: Scratch,
     ctl: Ctl,
@@ -32,7 +33,7 @@ impl Place {
         Self { scratch, ctl }
     }
 
-    /// `None` on a machine that allows no namespaces, as another program finds, or that has no kubectl.
+    /// Starts a cluster with sandboxes. Returns `None` if `unshare` cannot create namespaces or kubectl is missing.
     #[expect(clippy::print_stderr, reason = "for the reader of the tests")]
     async fn with_rooms(flags: &str) -> Option<Self> {
         let tried = Command::new("unshare").args(["-Urnmpf", "--mount-proc", "true"]).status();
@@ -48,7 +49,7 @@ impl Place {
         assert_eq!(applied.code, 0, "{applied:?}");
     }
 
-    /// Creates a pod whose container runs a script, with these further fields of both.
+    /// Creates a pod that runs a Bash script. `container` and `spec` supply extra fields.
     async fn pod(&self, name: &str, script: &str, mut container: Value, mut spec: Value) {
         let own = json!({"name": "main", "image": "process:bash", "args": ["-c", script]});
         container.as_object_mut().unwrap().extend(own.as_object().unwrap().clone());
@@ -57,7 +58,7 @@ impl Place {
         self.apply(&json!({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": spec}).to_string()).await;
     }
 
-    /// Deploys the server in Python behind the service `web`, on the first node.
+    /// Deploys the Python example server behind the Service `web`, on the first node.
     async fn web(&self) {
         fs::copy(Path::new(EXAMPLES).join("server.py"), self.scratch.path().join("web")).unwrap();
         let manifest = fs::read_to_string(Path::new(EXAMPLES).join("web.yaml")).unwrap();
@@ -66,7 +67,7 @@ impl Place {
         self.ctl.succeed("rollout status deployment web").await.unwrap();
     }
 
-    /// Waits until a command prints a text.
+    /// Waits until the output of `command` contains `text`, and returns the output.
     async fn says(&self, command: &str, text: &str) -> String {
         let said = wait_for(text, || async {
             let output = self.ctl.run(command).await.unwrap();
@@ -75,7 +76,7 @@ impl Place {
         said.await.unwrap()
     }
 
-    /// Runs a script in a pod, as the input of a shell.
+    /// Runs a script in a pod by piping it to a shell.
     async fn sh(&self, pod: &str, script: &str) -> Output {
         let kubectl = Kubectl::installed().pop().unwrap();
         let mut exec = tokio::process::Command::new(kubectl.program());
@@ -86,7 +87,7 @@ impl Place {
         Output::of(child).await.unwrap()
     }
 
-    /// Waits until a script in a pod prints a text.
+    /// Waits until a script in a pod prints `text`.
     async fn sh_says(&self, pod: &str, script: &str, text: &str) {
         let said = wait_for(text, || async {
             let output = self.sh(pod, script).await;
@@ -100,7 +101,7 @@ impl Place {
     }
 }
 
-/// Counts the processes that have a word on their command line.
+/// Counts the processes whose command line contains `marker`.
 fn marked(word: &str) -> usize {
     let lines =
         fs::read_dir("/proc").unwrap().flatten().filter_map(|entry| fs::read(entry.path().join("cmdline")).ok());
@@ -108,10 +109,10 @@ fn marked(word: &str) -> usize {
 }
 
 async fn counts(word: &str, count: usize) {
-    wait_for("so many processes", || async { holds(marked(word) == count, marked(word)) }).await.unwrap();
+    wait_for("the expected number of processes", || async { holds(marked(word) == count, marked(word)) }).await.unwrap();
 }
 
-/// The end of a program is its own, in a room and without one.
+/// Asserts that exit codes, start errors and OOM kills of real processes are reported, with or without a sandbox.
 async fn ends_are_real(place: &Place, root: &str) {
     let state = |pod: &str| format!("get pod {pod} -o jsonpath={{.status.containerStatuses[0].state}}");
     let once = json!({"restartPolicy": "Never"});
@@ -150,7 +151,7 @@ async fn a_plain_program_serves_at_its_address_and_that_is_said() {
     ends_are_real(&place, "$POD_ROOT").await;
     let word = format!("1000.{}", std::process::id());
     place.pod("parent", &format!("sleep {word}1 & sleep {word}1"), json!({}), json!({})).await;
-    wait_for("its children", || async { holds(marked(&format!("sleep\0{word}1")) == 2, ()) }).await.unwrap();
+    wait_for("the child processes to start", || async { holds(marked(&format!("sleep\0{word}1")) == 2, ()) }).await.unwrap();
     place.down().await;
     counts(&format!("{word}1"), 0).await;
 }
@@ -260,7 +261,7 @@ curl -s --cacert $A/ca.crt -H \"Authorization: Bearer $(cat $A/token)\" https://
         place.sh_says("client", script, text).await;
     }
     let address = place.says("get pod echo -o jsonpath={.status.podIP}", "127.").await;
-    assert_eq!(place.sh("client", &format!("curl -s {address}:99; echo $?")).await.stdout, "7\n", "it is at localhost");
+    assert_eq!(place.sh("client", &format!("curl -s {address}:99; echo $?")).await.stdout, "7\n", "the port is bound to localhost only");
     place.ctl.succeed("fault cut node-0 node-1").await.unwrap();
     place.sh_says("client", "curl -s -m 0.3 web; echo $?", "28\n").await;
     place.ctl.succeed("fault heal --all").await.unwrap();
@@ -284,7 +285,7 @@ async fn programs_die_with_their_node_with_their_keeper_and_with_everything() {
     kill(processes_in(place.scratch.path()).into_iter().find(is_keeper).unwrap().into());
     place.says("get pod stubborn -o jsonpath={.status.containerStatuses[0].restartCount}", "2").await;
     counts(&sleeper, 1).await;
-    // Stopped first, none of them can clean up after another.
+    // Stop all processes before killing them, so that none can clean up after another.
     let all = processes_in(place.scratch.path());
     for signal in [Signal::STOP, Signal::KILL] {
         all.iter().for_each(|pid| send(u32::try_from(*pid).ok(), signal).unwrap());

@@ -1,6 +1,7 @@
-//! Tests that a quota holds for concurrent requests to any member, and that a rollout shows what it refuses.
+//! Tests that a ResourceQuota holds under concurrent requests to any member, and that a rollout reports quota
+//! rejections.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use squall_api::Kind;
 use squall_api::apps::v1::ReplicaSet;
@@ -17,7 +18,7 @@ metadata: {name: maps}
 spec: {hard: {count/configmaps: "10"}}
 "#;
 
-/// Creates config maps until a quota refuses one; returns the number of created ones and the error.
+/// Creates ConfigMaps until the quota rejects one. Returns the number created and the error.
 async fn create_until_refused(client: Client, creator: usize) -> (usize, String) {
     let api: Api<ConfigMap> = Api::new(client, "default");
     for number in 0.. {
@@ -28,7 +29,7 @@ async fn create_until_refused(client: Client, creator: usize) -> (usize, String)
             return (number, error.to_string());
         }
     }
-    unreachable!("the numbers do not end");
+    unreachable!("the range is unbounded");
 }
 
 async fn used(client: &Client) -> String {
@@ -40,7 +41,7 @@ async fn used(client: &Client) -> String {
 async fn a_quota_is_used_up_to_the_last_and_no_further() {
     let lab = Lab::start().await.unwrap();
     lab.create(QUOTA).await.unwrap();
-    assert_eq!(used(&lab.client).await, "1", "the CA of the namespace is there already");
+    assert_eq!(used(&lab.client).await, "1", "the namespace already has its CA ConfigMap");
     let creators = (0..6).map(|creator| {
         let client = lab.client.beginning_with(creator % 3);
         tokio::spawn(create_until_refused(client, creator))
@@ -74,7 +75,7 @@ async fn a_quota_that_is_wrong_is_counted_anew() {
     let mut wrong = quotas.get("maps").await.unwrap();
     wrong.status.used.clear();
     quotas.update_status(wrong).await.unwrap();
-    wait_for("the quota to be counted", || async {
+    wait_for("the usage to be recalculated", || async {
         let quota = quotas.get("maps").await.map_err(|error| error.to_string())?;
         let used = quota.status.used.get("count/configmaps").map(|used| used.string.clone());
         holds(used.as_deref() == Some("1"), format!("{used:?}"))
@@ -98,13 +99,13 @@ async fn a_repeated_request_is_not_refused_for_what_it_has_used() {
     assert_eq!(used(&lab.client).await, "2");
 }
 
-/// As in Kubernetes, the ReplicaSet and its Deployment show a quota's refusal.
+/// As in Kubernetes, the ReplicaSet and its Deployment report the quota rejection in a condition.
 #[tokio::test]
 async fn a_quota_that_stops_a_rollout_is_shown_where_one_looks() {
     let lab = Lab::of(1, 1, 2).await.unwrap();
     lab.create("apiVersion: v1\nkind: ResourceQuota\nmetadata: {name: few}\nspec: {hard: {pods: '2'}}").await.unwrap();
     lab.create(KUBIA).await.unwrap();
-    wait_for("the failure to be shown", || async {
+    wait_for("the ReplicaFailure condition", || async {
         let deployment = lab.deployments().get("kubia").await.map_err(|error| error.to_string())?;
         let failure = deployment.status.conditions.iter().find(|condition| condition.r#type == "ReplicaFailure");
         let text = failure.map(|condition| condition.message.clone()).unwrap_or_default();
@@ -117,7 +118,7 @@ async fn a_quota_that_stops_a_rollout_is_shown_where_one_looks() {
     assert_eq!((set.status.replicas, set.status.conditions[0].reason.as_str()), (2, "FailedCreate"));
     lab.client.delete(&ResourceRef::object(Kind::ResourceQuota, "default", "few"), Default::default()).await.unwrap();
     lab.rolled_out("kubia").await.unwrap();
-    wait_for("the failure to be over", || async {
+    wait_for("the ReplicaFailure condition to clear", || async {
         let set = sets.get(&set.metadata.name).await.map_err(|error| error.to_string())?;
         holds(set.status.conditions.is_empty(), format!("{:?}", set.status))
     })

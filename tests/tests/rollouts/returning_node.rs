@@ -1,4 +1,4 @@
-//! Tests that a node that was lost comes back in one step: it becomes ready once, and its pods restart where they were.
+//! Tests that a lost node returns without flapping: it becomes ready once, and its pods restart in place.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ fn ready(node: &Node) -> String {
     ready.map(|condition| condition.status.clone()).unwrap_or_default()
 }
 
-/// The changes that a watch has seen: values of the node's Ready condition, phases and restarts of its pods.
+/// What the watches observed: the values of the node's Ready condition, and the phases and restarts of its pods.
 #[derive(Debug, Default)]
 struct Seen {
     ready: Vec<String>,
@@ -47,7 +47,7 @@ async fn a_node_that_returns_is_ready_once_and_its_pods_stay_running() {
     let members = [Role::Kubelet, Role::Runtime].map(|role| MemberName { role, index: 0 });
     lab.cluster.kill_all(&members).unwrap();
     let nodes: Api<Node> = Api::new(lab.client.clone(), "");
-    wait_for("the node to be given up", || async {
+    wait_for("the node's readiness to become Unknown", || async {
         let node = nodes.get("node-0").await.map_err(|error| error.to_string())?;
         holds(ready(&node) == "Unknown", ready(&node))
     })
@@ -56,7 +56,7 @@ async fn a_node_that_returns_is_ready_once_and_its_pods_stay_running() {
 
     let mut seen = Seen::default();
     let mut watches = [Kind::Node, Kind::Pod].map(|kind| Watch::new(lab.client.clone(), Selection::all(kind)));
-    // They must have begun before anything returns.
+    // The watches must be established before the node returns.
     for watch in &mut watches {
         loop {
             match watch.next().await.unwrap() {
@@ -85,7 +85,7 @@ async fn a_node_that_returns_is_ready_once_and_its_pods_stay_running() {
             }
         }
     };
-    // A flap came within 400 ms of the return, before the second heartbeat.
+    // Wait for several heartbeats: the regression was a flap within 400 ms of the return, before the second heartbeat.
     let leases: Api<Lease> = Api::new(lab.client.clone(), "kube-node-lease");
     let beats = RefCell::new(BTreeSet::new());
     let back = async {

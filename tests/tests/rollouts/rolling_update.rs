@@ -1,7 +1,7 @@
-//! Tests the client-side update, killed after every step: the state that it leaves, and the result of resuming or
-//! rolling it back. Each case has its own namespace in one cluster.
+//! Kills the client-side `rolling-update` after each step, and tests the state it leaves and the result of resuming or
+//! rolling back. Each case has its own namespace in a shared cluster.
 
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, clippy::panic, reason = "tests panic on failure")]
 
 use std::collections::BTreeMap;
 
@@ -18,8 +18,8 @@ const QUICK: &str = "--update-period=50ms --poll-interval=50ms";
 /// The number of cases that run concurrently.
 const AT_ONCE: usize = 4;
 
-/// Every step of an update of three pods, in order, with the state that remains if the client dies after it: the size
-/// of the old controller and of the new one (`None`: it does not exist), and the number of labelled old pods.
+/// The steps of an update of three pods, in order, with the state left if the client is killed after the step: the
+/// sizes of the old and new controllers (`None` if absent), and the number of labeled old pods.
 const STEPS: [(&str, Option<i32>, Option<i32>, usize); 15] = [
     ("template:1", Some(3), None, 0),
     ("pod:1", Some(3), None, 1),
@@ -68,7 +68,7 @@ impl<'a> Case<'a> {
         pods.into_iter().filter(is_pod_active).collect()
     }
 
-    /// Waits until exactly these controllers exist, each with this many pods, all ready.
+    /// Waits until exactly these controllers exist, with the given numbers of pods, all ready.
     async fn has(&self, what: &str, expected: &[(&str, i32)]) {
         wait_for(what, || async {
             let found = self.controllers().list("", "").await.map_err(|error| error.to_string())?;
@@ -82,14 +82,14 @@ impl<'a> Case<'a> {
             if sizes == wanted && ready == total && asked == total {
                 Ok(())
             } else {
-                Err(format!("{sizes:?}, {ready} ready, {asked} asked for"))
+                Err(format!("{sizes:?}, {ready} ready, {asked} desired"))
             }
         })
         .await
         .unwrap();
     }
 
-    /// Waits until the old controller is gone: once it has no pods, it goes a moment after its deletion.
+    /// Waits until the old controller is deleted, which takes a moment even when it has no pods.
     async fn old_is_gone(&self) {
         wait_for("the old controller to be gone", || async {
             match self.controllers().get("kubia-v1").await {
@@ -118,7 +118,7 @@ impl<'a> Case<'a> {
                 None => {
                     let mut told = String::new();
                     child.stdout.take().unwrap().read_to_string(&mut told).await.unwrap();
-                    panic!("{step} was never taken: {told}");
+                    panic!("{step} was never reached: {told}");
                 }
             }
         }
@@ -138,10 +138,11 @@ async fn killed_after_any_step_it_stays_half_done_until_it_is_run_again() {
             let again = case.update("kubia-v1 kubia-v2 --image=luksa/kubia:v2").await;
             let text = format!("{}{}", again.stdout, again.stderr);
             match step {
-                // The new controller has lost the annotations of the update, and the old controller remains forever.
+                // The update's annotations are already removed from the new controller, so the old controller is never
+                // deleted.
                 "unmarked:1" => {
                     assert!(text.contains("Missing/unexpected annotations for controller kubia-v2"), "{step}: {text}");
-                    case.has("the old one, empty", &[("kubia-v1", 0), ("kubia-v2", 3)]).await;
+                    case.has("the old controller to be empty", &[("kubia-v1", 0), ("kubia-v2", 3)]).await;
                 }
                 "deleted:1" => {
                     assert!(text.contains("replicationcontrollers \"kubia-v1\" not found"), "{step}: {text}");
@@ -149,7 +150,7 @@ async fn killed_after_any_step_it_stays_half_done_until_it_is_run_again() {
                 _ => {
                     assert_eq!(again.code, 0, "{step}: {text}");
                     assert_eq!(text.contains("resuming."), new.is_some(), "{step}: {text}");
-                    case.has("the new one alone", &[("kubia-v2", 3)]).await;
+                    case.has("only the new controller", &[("kubia-v2", 3)]).await;
                 }
             }
         }
@@ -157,14 +158,14 @@ async fn killed_after_any_step_it_stays_half_done_until_it_is_run_again() {
     cases.buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
 }
 
-/// Checks the state after the client's death, which stays because nothing continues the update.
+/// Checks the state after the client was killed. The state is stable, because nothing continues the update.
 async fn check_left(case: &Case<'_>, step: &str, old: Option<i32>, new: Option<i32>, labelled: usize) {
     let sizes: Vec<(&str, i32)> =
         [("kubia-v1", old), ("kubia-v2", new)].into_iter().filter_map(|(name, size)| Some((name, size?))).collect();
-    case.has(&format!("what is left after {step}"), &sizes).await;
+    case.has(&format!("the state after {step}"), &sizes).await;
     let pods = case.pods().await;
     let marked = |pod: &&Pod| pod.metadata.labels.get("deployment").is_some_and(|value| value.ends_with("-orig"));
-    assert_eq!(pods.iter().filter(marked).count(), labelled, "{step}: pods with the label of the old side");
+    assert_eq!(pods.iter().filter(marked).count(), labelled, "{step}: pods with the old controller's label");
     if let Ok(old) = case.controllers().get("kubia-v1").await {
         let label =
             |map: &BTreeMap<String, String>| map.get("deployment").is_some_and(|value| value.ends_with("-orig"));
@@ -213,7 +214,7 @@ async fn killed_after_any_step_it_can_be_taken_back_as_far_as_the_marks_go() {
                 _ => {
                     assert!(text.contains("Setting \"kubia-v1\" replicas to 3\n"), "{step}: {text}");
                     assert_eq!(back.code, 0, "{step}: {text}");
-                    case.has("the old one alone", &[("kubia-v1", 3)]).await;
+                    case.has("only the old controller", &[("kubia-v1", 3)]).await;
                     let images: Vec<String> =
                         case.pods().await.iter().map(|pod| pod.spec.containers[0].image.clone()).collect();
                     assert_eq!(images, ["luksa/kubia:v1"; 3], "{step}");
@@ -226,7 +227,7 @@ async fn killed_after_any_step_it_can_be_taken_back_as_far_as_the_marks_go() {
     cases.buffer_unordered(AT_ONCE).collect::<Vec<()>>().await;
 }
 
-/// With one name, the new controller is finally deleted and created again under the old one's name.
+/// If only one name is given, the last step deletes the new controller and recreates it under the old name.
 #[tokio::test]
 async fn killed_while_it_renames_it_leaves_pods_without_a_controller() {
     let lab = Lab::start().await.unwrap();
@@ -246,8 +247,8 @@ async fn killed_while_it_renames_it_leaves_pods_without_a_controller() {
     .await
     .unwrap();
     let orphans = case.pods().await;
-    assert!(orphans.len() == 3 && orphans.iter().all(is_pod_ready), "its pods go on");
-    // A controller that is created again by hand adopts them.
+    assert!(orphans.len() == 3 && orphans.iter().all(is_pod_ready), "the orphaned pods keep running");
+    // A manually recreated controller adopts the pods.
     let mut controller = ReplicationController::default();
     controller.metadata.name = "kubia-v1".to_owned();
     controller.spec.replicas = Some(3);
@@ -259,7 +260,7 @@ async fn killed_while_it_renames_it_leaves_pods_without_a_controller() {
     template.spec.containers.push(container);
     controller.spec.template = Some(template);
     case.controllers().create(controller).await.unwrap();
-    case.has("the pods adopted", &[("kubia-v1", 3)]).await;
+    case.has("the pods to be adopted", &[("kubia-v1", 3)]).await;
     let names = |pods: &[Pod]| pods.iter().map(|pod| pod.metadata.name.clone()).collect::<Vec<String>>();
     assert_eq!(names(&case.pods().await), names(&orphans));
 }
@@ -283,9 +284,9 @@ async fn a_file_names_the_new_controller_and_its_labels() {
     let words = format!("rolling-update -n file kubia-v1 -f - {QUICK}");
     let done = case.ctl.run_with(&words, &rc_of("kubia-v2", "app: kubia-v2")).await.unwrap();
     assert_eq!(done.code, 0, "{done:?}");
-    // It has the size in its file, or else the old one's size.
-    case.has("the new one alone", &[("kubia-v2", 3)]).await;
-    let gone = wait_for("the old pods to go", || async {
+    // The new controller has the size from the file or, by default, the size of the old controller.
+    case.has("only the new controller", &[("kubia-v2", 3)]).await;
+    let gone = wait_for("the old pods to be deleted", || async {
         let pods = squall_client::ResourceRef::collection(Kind::Pod, "file");
         let left = lab.client.list(&pods, "app=kubia", "", "").await.map_err(|error| error.to_string())?.1;
         if left.is_empty() { Ok(()) } else { Err(format!("{} are left", left.len())) }

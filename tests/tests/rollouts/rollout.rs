@@ -1,13 +1,13 @@
 //! Tests rollouts on real processes, with and without crashes.
 
-#![expect(clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::panic, reason = "tests panic on failure")]
 
 use squall_api::{Kind, Object};
 use squall_client::{DeleteParams, Event, Selection, Watch};
 use squall_tests::{Lab, Traffic, holds, wait_for};
 
 const KUBIA: &str = include_str!("../../../examples/chapter/kubia-deployment-and-service-v1.yaml");
-/// Pods that answer a probe before they get requests, and go on serving until every node knows that they end.
+/// Pods with a readiness probe, which keep serving on shutdown until every node has removed their endpoint.
 const CAREFUL: &str = include_str!("../../../examples/careful/deployment.yaml");
 
 #[tokio::test]
@@ -16,7 +16,7 @@ async fn a_rollout_loses_no_request_while_both_leaders_are_killed() {
     lab.create(CAREFUL).await.unwrap();
     lab.rolled_out("kubia").await.unwrap();
     let traffic = Traffic::start(lab.service_address().await.unwrap(), 2);
-    wait_for("an answer", || async { holds(traffic.tally().by_version.contains_key("v1"), traffic.tally()) })
+    wait_for("a response", || async { holds(traffic.tally().by_version.contains_key("v1"), traffic.tally()) })
         .await
         .unwrap();
 

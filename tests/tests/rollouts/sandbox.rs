@@ -2,7 +2,7 @@
 //!
 //! These tests need Landlock, `python3`, `kubectl` and `unshare`, and fail without them.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::fs;
 use std::os::unix::fs::{PermissionsExt, symlink};
@@ -26,7 +26,7 @@ program = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *line) for li
 prctl = ctypes.CDLL(None).prctl
 assert prctl(38, 1, 0, 0, 0) == 0 and prctl(22, 2, struct.pack('HP', len(code), ctypes.addressof(program)), 0, 0) == 0
 os.execvp(sys.argv[1], sys.argv[1:])";
-/// The content of private files, and the value of a variable of the user.
+/// The content of private files, and the value of one of the user's environment variables.
 const SECRET: &str = "private-to-the-user";
 
 /// The kernel features that a cluster can use.
@@ -53,7 +53,7 @@ impl Cluster {
         fs::write(project.path().join("images.yaml"), json!({"images": [listed]}).to_string()).unwrap();
 
         let mut wrapper = Vec::new();
-        // A machine that allows no user namespace needs no help to be without namespaces.
+        // If the machine forbids user namespaces, there is nothing to disable.
         if kernel != Kernel::Unchanged
             && Command::new("unshare").args(["-Ur", "true"]).status().await.unwrap().success()
         {
@@ -182,7 +182,7 @@ async fn landlock_allows_only_project_system_and_volumes() {
         format!("echo x > data/root{outside}/marker"),
         format!("rm {outside}/secret"),
         "echo blue > settings/color".to_owned(),
-        // The parent is a process of the cluster, which has the variables of the user.
+        // The parent is a cluster process, which has the user's environment.
         "cat /proc/$PPID/environ".to_owned(),
     ] {
         let output = cluster.exec("shell", &script).await;

@@ -1,6 +1,6 @@
-//! Tests stacks in the shape in which people publish them: each becomes ready, rolls under load and survives a drain.
+//! Tests application stacks modeled on published manifests: each becomes ready, rolls under load and survives a drain.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::net::SocketAddr;
 
@@ -12,7 +12,7 @@ use squall_tests::{Ctl, Lab, Traffic, holds, wait_for};
 
 const STACKS: &str = include_str!("../../stacks.yaml");
 
-/// The workloads, each with its namespace and its next image.
+/// The namespace, name and new image of each workload.
 const WORKLOADS: [[&str; 3]; 7] = [
     ["blog", "statefulset/mysql", "mysql=mysql:8.4"],
     ["blog", "deployment/wordpress", "wordpress=wordpress:6.8-apache"],
@@ -23,7 +23,7 @@ const WORKLOADS: [[&str; 3]; 7] = [
     ["shop", "deployment/shop", "shop=example.com/shop:v2"],
 ];
 
-/// What containers say of themselves that have read their names, or waited.
+/// The expected logs of containers that derive their role from their name or wait for a dependency.
 const SAID: [[&str; 3]; 6] = [
     ["blog", "mysql-1 -c number", "server-id=101\n"],
     ["cache", "redis-cache-0", "redis-cache-0 is the master\n"],
@@ -33,29 +33,29 @@ const SAID: [[&str; 3]; 6] = [
     ["shop", "deployment/shop -c wait-for-migration", "job.batch/migrate condition met\n"],
 ];
 
-/// The services whose pods are never all away, each with its port and its old and new version.
+/// The Services that always have a ready pod: namespace, name, port, and old and new version.
 const SERVED: [(&str, &str, u16, [&str; 2]); 3] = [
     ("shop", "shop", 80, ["v1", "v2"]),
     ("queue", "kafka", 9092, ["7.8.0", "7.9.0"]),
-    // Redis does not say its version.
+    // Redis does not report its version.
     ("cache", "redis-read", 6379, ["", ""]),
 ];
 
-/// Waits until every workload has all its pods, of its newest version.
+/// Waits until every workload is fully rolled out.
 async fn complete(ctl: &Ctl) {
     for [namespace, workload, _] in WORKLOADS {
         ctl.succeed(&format!("rollout status {workload} -n {namespace} --timeout=240s")).await.unwrap();
     }
 }
 
-/// Starts a backup by hand. Returns what it said.
+/// Runs the backup CronJob manually and returns its log.
 async fn back_up(ctl: &Ctl, job: &str) -> String {
     ctl.succeed(&format!("create job {job} --from=cronjob/backup -n archive")).await.unwrap();
     ctl.succeed(&format!("wait --for=condition=complete job/{job} -n archive --timeout=120s")).await.unwrap();
     ctl.succeed(&format!("logs job/{job} -n archive")).await.unwrap().stdout
 }
 
-/// Sends requests to the services, and waits until each has answered.
+/// Starts traffic to the Services, and waits until each has responded.
 async fn traffic(lab: &Lab) -> Vec<Traffic> {
     let mut all = Vec::new();
     for (namespace, name, port, _) in SERVED {
@@ -70,14 +70,14 @@ async fn traffic(lab: &Lab) -> Vec<Traffic> {
 }
 
 async fn answers(name: &str, traffic: &Traffic, version: &str) {
-    wait_for(&format!("{version:?} of {name} to answer"), || async {
+    wait_for(&format!("{version:?} of {name} to respond"), || async {
         holds(traffic.tally().by_version.contains_key(version), traffic.tally())
     })
     .await
     .unwrap();
 }
 
-/// The pods that serve on other nodes than this one.
+/// Counts the ready pods on all nodes except `node`.
 async fn elsewhere(lab: &Lab, node: &str) -> usize {
     let pods: Vec<Pod> = Api::new(lab.client.clone(), "").list("", "").await.unwrap();
     let serves =
@@ -85,10 +85,10 @@ async fn elsewhere(lab: &Lab, node: &str) -> usize {
     pods.iter().filter(serves).count()
 }
 
-/// Empties the node of a pod, and waits until others serve instead.
+/// Drains the node of `kafka-0`, and waits until its pods are ready on other nodes.
 async fn drain_the_node_of_kafka(lab: &Lab, ctl: &Ctl) {
     let node = ctl.succeed("get pod kafka-0 -n queue -o jsonpath={.spec.nodeName}").await.unwrap().stdout;
-    // Only the pod of the DaemonSet stays.
+    // Only the DaemonSet's pod is not replaced.
     let all = elsewhere(lab, "").await - 1;
     ctl.succeed(&format!("drain {node} --ignore-daemonsets --delete-emptydir-data --timeout=240s")).await.unwrap();
     wait_for("the pods of the drained node to serve elsewhere", || async {
@@ -127,7 +127,7 @@ async fn published_stacks_become_ready_roll_under_load_and_survive_a_drain() {
         assert!(tally.failures.is_empty(), "{name}: {tally:?}");
     }
 
-    assert_eq!(back_up(&ctl, "second").await, "backups: 2\n", "the disk has moved with its pods");
+    assert_eq!(back_up(&ctl, "second").await, "backups: 2\n", "the volume should move with its pod");
     for node in Api::<Node>::new(lab.client.clone(), "").list("", "").await.unwrap() {
         let address = node.status.addresses.iter().find(|address| address.r#type == "InternalIP").unwrap();
         let answer = get(SocketAddr::new(address.address.parse().unwrap(), 9100)).await.unwrap();

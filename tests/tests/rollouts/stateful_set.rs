@@ -1,6 +1,6 @@
-//! Tests that a StatefulSet starts, rolls and shrinks in order, and that its pods keep their names and their claims.
+//! Tests that a StatefulSet starts, rolls and scales down in order, and that its pods keep their names and claims.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests panic on failure")]
 
 use std::collections::BTreeSet;
 
@@ -27,10 +27,10 @@ spec:
 ";
 const DONE: &str = "partitioned roll out complete: 3 new pods have been updated...\n";
 
-/// The pods as they come and go.
+/// A watch of pod creations and deletions.
 struct Pods {
     watch: Watch,
-    /// The uids of those that have come.
+    /// The UIDs of the pods seen so far.
     known: BTreeSet<String>,
 }
 
@@ -40,12 +40,12 @@ impl Pods {
         Self { watch: Watch::new(lab.client.clone(), selection), known: BTreeSet::new() }
     }
 
-    /// Waits for so many pods to be made (`+0`) or to be gone (`-0`).
+    /// Waits for `count` pod creations or deletions. Returns them as `+ORDINAL` and `-ORDINAL`.
     async fn next(&mut self, count: usize) -> String {
         let mut changes = Vec::new();
         while changes.len() < count {
             let event = tokio::time::timeout(PATIENCE, self.watch.next()).await;
-            match event.unwrap_or_else(|_| unreachable!("nothing more after {changes:?}")).unwrap() {
+            match event.unwrap_or_else(|_| unreachable!("no more events after {changes:?}")).unwrap() {
                 Event::Applied(pod, _) if self.known.insert(pod.meta().uid.clone()) => {
                     changes.push(pod.meta().name.replace("db-", "+"));
                 }
@@ -62,7 +62,7 @@ async fn apply(ctl: &Ctl) {
     assert_eq!(applied.code, 0, "{applied:?}");
 }
 
-/// Waits until a command prints this.
+/// Waits until `command` prints exactly `expected`.
 async fn says(ctl: &Ctl, command: &str, expected: &str) {
     wait_for(command, || async {
         let output = ctl.run(command).await.unwrap();
@@ -104,7 +104,7 @@ async fn a_stateful_set_keeps_its_order_and_its_names() {
     says(&ctl, "get statefulset db -o jsonpath={.status.availableReplicas}/{.status.replicas}", "1/1").await;
 }
 
-/// Kubernetes 67250.
+/// Kubernetes issue 67250.
 #[tokio::test]
 async fn a_broken_update_stands_still_until_its_pod_is_deleted() {
     let mut lab = Lab::of(1, 2, 3).await.unwrap();

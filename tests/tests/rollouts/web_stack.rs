@@ -1,4 +1,5 @@
-//! Tests what people bring: a dozen services with everything that a chart gives them, applied whole and rolled under load.
+//! Tests a realistic stack: twelve services with the objects that a typical chart adds, applied at once and rolled
+//! under load.
 
 use std::net::SocketAddr;
 
@@ -8,7 +9,7 @@ use squall_tests::{Lab, Traffic, holds, wait_for};
 
 const SERVICES: usize = 12;
 
-/// One service: configuration, a secret, a claim for its data, a budget.
+/// One service, with a ConfigMap, a Secret, a PersistentVolumeClaim and a PodDisruptionBudget.
 const SERVICE: &str = "
 apiVersion: v1
 kind: ConfigMap
@@ -55,7 +56,7 @@ spec:
 ---
 ";
 
-/// Objects for all of them.
+/// Objects that exist once for the whole stack.
 const SHARED: &str = "
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
@@ -99,7 +100,7 @@ async fn a_web_stack_is_applied_whole_and_rolls_without_a_failed_request() {
     assert_eq!(applied.stdout.lines().filter(|line| line.ends_with(" created")).count(), 6 * SERVICES + 5);
     for object in ["Ingress \"shop\"", "NetworkPolicy \"shop\""] {
         let told = applied.stderr.matches(&format!("Squall only keeps {object}:")).count();
-        assert_eq!(told, 1, "{object} has no effect, and is to be named once: {}", applied.stderr);
+        assert_eq!(told, 1, "{object} has no effect, so expected exactly one warning: {}", applied.stderr);
     }
 
     let services: Api<Service> = Api::new(lab.client.clone(), "default");
@@ -111,21 +112,21 @@ async fn a_web_stack_is_applied_whole_and_rolls_without_a_failed_request() {
     }
     let all_answer = || async {
         let waiting = traffic.iter().filter(|traffic| !traffic.tally().by_version.contains_key("v1")).count();
-        holds(waiting == 0, format!("{waiting} do not answer yet"))
+        holds(waiting == 0, format!("{waiting} have not responded yet"))
     };
-    wait_for("every service to answer", all_answer).await.unwrap();
+    wait_for("every service to respond", all_answer).await.unwrap();
     let pods: Api<Pod> = Api::new(lab.client.clone(), "default");
     let has_checked = || async {
         let status = pods.get("check").await.unwrap().status;
         holds(status.phase == "Succeeded", format!("{status:?}"))
     };
-    wait_for("the pod that waits for a service to end", has_checked).await.unwrap();
+    wait_for("the check pod to succeed", has_checked).await.unwrap();
     for name in &names {
         lab.set_image(name, "luksa/kubia:v2").await.unwrap();
     }
     for (name, traffic) in names.iter().zip(traffic) {
         lab.rolled_out(name).await.unwrap();
-        wait_for("the new version to answer", || async {
+        wait_for("the new version to respond", || async {
             holds(traffic.tally().by_version.contains_key("v2"), traffic.tally())
         })
         .await

@@ -1,9 +1,10 @@
-//! Tells a removed or misspelled built-in kind from a custom one.
+//! Distinguishes removed or misspelled built-in kinds from custom kinds.
 
 use squall_api::{Kind, spelling};
 
 /// The API versions that Kubernetes has removed, with the minor version that removed each. The source is the
-/// "Deprecated API Migration Guide"; `extensions/v1beta1` and `storage.k8s.io/v1beta1` went in steps, see [`removed_in`].
+/// "Deprecated API Migration Guide". `extensions/v1beta1` and `storage.k8s.io/v1beta1` were removed in stages; see
+/// [`removed_in`].
 const REMOVED: [(&str, u32); 21] = [
     ("apps/v1beta1", 16),
     ("apps/v1beta2", 16),
@@ -28,19 +29,19 @@ const REMOVED: [(&str, u32); 21] = [
     ("flowcontrol.apiserver.k8s.io/v1beta3", 32),
 ];
 
-/// Parts of the names of kinds that are so recent that clusters may still serve their alpha or beta versions.
+/// Substrings of the names of kinds that are recent enough for clusters to still serve their alpha or beta versions.
 const RECENT_KINDS: [&str; 4] = ["AdmissionPolicy", "IPAddress", "ServiceCIDR", "VolumeAttributesClass"];
 
-/// What an `apiVersion` and a `kind` mean that Squall does not serve.
+/// The classification of an `apiVersion` and `kind` that Squall does not serve.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Unserved {
-    /// No cluster serves it. The message names the replacement.
+    /// No cluster serves the kind. The message names the replacement.
     Invalid(String),
-    /// The user's cluster may serve it.
+    /// The user's cluster may serve the kind.
     Unknown,
 }
 
-/// Classifies a kind that Squall does not serve, for a cluster of a minor version.
+/// Classifies a kind that Squall does not serve, for a cluster with the given minor version.
 pub fn classify(api_version: &str, kind: &str, kubernetes_minor: Option<u32>) -> Unserved {
     let (group, version) = api_version.split_once('/').unwrap_or(("", api_version));
     let served = Kind::ALL.iter().map(|kind| kind.info());

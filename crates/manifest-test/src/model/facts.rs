@@ -10,29 +10,29 @@ use squall_api::{duration, manifest};
 
 /// The prefix of an image that is a real program.
 pub const PROCESS_IMAGE: &str = "process:";
-/// The longest time that a fact may state.
+/// The maximum duration in a fact.
 const MAX_DURATION: Duration = Duration::from_secs(30 * 60);
 
 /// Facts about an app. Squall assumes or infers what is absent.
 #[derive(Debug, Clone, Default, PartialEq, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Facts {
-    /// The real program that runs in its pods.
+    /// The real program that runs in the app's pods.
     #[serde(deserialize_with = "read_program")]
     pub process: Option<Program>,
-    /// How long it takes until it listens.
+    /// The time until the app listens.
     #[serde(deserialize_with = "read_duration")]
     pub starts_in: Option<Duration>,
     /// How long a request takes.
     #[serde(deserialize_with = "read_duration")]
     pub answers_in: Option<Duration>,
-    /// What it does on SIGTERM.
+    /// What the app does on SIGTERM.
     pub on_sigterm: Option<Shutdown>,
-    /// The Services without which its HTTP probes fail, such as `db:5432`.
+    /// The Services that the app's HTTP probes depend on, such as `db:5432`.
     pub probes_need: Vec<String>,
-    /// Whether its Services carry user traffic.
+    /// Whether the app's Services carry user traffic.
     pub users: Option<bool>,
-    /// Whether two of its pods must never run at once.
+    /// Whether two of the app's pods must never run at once.
     pub singleton: Option<bool>,
 }
 
@@ -40,32 +40,32 @@ pub struct Facts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Shutdown {
-    /// It exits at once.
+    /// The app exits immediately.
     Immediate,
-    /// It serves until no new requests arrive.
+    /// The app serves until no new requests arrive.
     Drain,
-    /// It runs until it is killed.
+    /// The app runs until it is killed.
     Ignore,
 }
 
-/// A real program, with the fields of `process` in an image catalogue.
+/// A real program, with the same fields as `process` in an image catalog.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Program {
-    /// The entry point. Numbers may stand for words.
+    /// The entry point. Items may be strings or numbers.
     pub command: Vec<Value>,
-    /// Its arguments.
+    /// The arguments.
     #[serde(default)]
     pub args: Vec<Value>,
-    /// Its environment variables.
+    /// The environment variables.
     #[serde(default)]
     pub env: BTreeMap<String, Value>,
-    /// Its working directory.
+    /// The working directory.
     pub workdir: Option<PathBuf>,
-    /// Other files and directories that it may read.
+    /// Other files and directories that the program may read.
     #[serde(default)]
     pub files: Vec<PathBuf>,
-    /// A directory with all files of an image.
+    /// A directory with the root file system of an image.
     pub root: Option<PathBuf>,
 }
 
@@ -128,7 +128,7 @@ impl Facts {
         Ok(())
     }
 
-    /// Returns these facts, completed by those of `fallback`.
+    /// Returns these facts, with missing ones taken from `fallback`.
     #[must_use]
     pub fn or(self, fallback: Self) -> Self {
         Self {

@@ -1,4 +1,4 @@
-//! What can be known about a container's commands without running them.
+//! Static analysis of a container's commands and `preStop` hook.
 
 use std::time::Duration;
 
@@ -18,19 +18,20 @@ pub enum PreStop {
     None,
     /// The hook only sleeps.
     Sleep {
-        /// How long it sleeps.
+        /// The duration of the sleep.
         time: Duration,
-        /// The word of `exec.command` that contains the number, and the number as written; `None` for a `sleep` action.
+        /// The index of the `exec.command` item that contains the duration, and the duration as written; `None` for a
+        /// `sleep` action.
         argument: Option<(usize, String)>,
     },
     /// The hook runs commands that return at once, such as `nginx -s quit`, and perhaps sleeps between them.
     Brief {
-        /// The total of the `sleep` commands in it.
+        /// The total duration of the hook's `sleep` commands.
         sleeps: Duration,
     },
     /// The hook runs a program or sends a request, so its duration is unknown.
     Opaque {
-        /// The total of the `sleep` commands in it.
+        /// The total duration of the hook's `sleep` commands.
         sleeps: Duration,
     },
 }
@@ -89,8 +90,8 @@ fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or_default()
 }
 
-/// Splits a command into simple statements, each a list of words. This ignores quoting, so a statement may be split too
-/// often, which only makes it less well understood.
+/// Splits a command into simple statements, each a list of words. Quoting is ignored, so a statement may be split too
+/// often; that only makes the analysis more conservative.
 fn statements(command: &[String]) -> Vec<Vec<&str>> {
     match command {
         [shell, flags, script] if shell.ends_with("sh") && flags.starts_with('-') && flags.contains('c') => {

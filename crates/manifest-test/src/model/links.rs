@@ -12,7 +12,7 @@ use squall_lab::scenario::Rolled;
 use super::{Model, Object, Workload, items, text};
 use crate::target::Document;
 
-/// The labels of the pods of each kind of object.
+/// The JSON pointers of the pod labels in the various kinds of objects.
 const POD_LABELS: [&str; 2] = ["/spec/template/metadata/labels", "/spec/jobTemplate/spec/template/metadata/labels"];
 /// The labels that the StatefulSet controller adds to each pod.
 const ORDINAL_LABELS: [&str; 2] = ["apps.kubernetes.io/pod-index", "statefulset.kubernetes.io/pod-name"];
@@ -22,13 +22,13 @@ const ORDINAL_LABELS: [&str; 2] = ["apps.kubernetes.io/pod-index", "statefulset.
 pub struct Service {
     /// The object.
     pub object: Object,
-    /// Its `spec`.
+    /// The Service's `spec`.
     pub spec: ServiceSpec,
-    /// The indexes of the workloads that it selects.
+    /// The indexes of the workloads that the Service selects.
     pub workloads: Vec<usize>,
-    /// Whether it selects no pod of the target, tested or not.
+    /// Whether the Service selects no pod of the target, tested or not.
     pub selects_nothing: bool,
-    /// Whether it selects pods that are not tested.
+    /// Whether the Service selects pods that are not tested.
     pub selects_untested: bool,
 }
 
@@ -37,13 +37,13 @@ pub struct Service {
 pub struct Budget {
     /// The object.
     pub object: Object,
-    /// Its `spec`.
+    /// The budget's `spec`.
     pub spec: PodDisruptionBudgetSpec,
-    /// The indexes of the workloads that it covers.
+    /// The indexes of the workloads that the budget covers.
     pub workloads: Vec<usize>,
-    /// The number of their pods.
+    /// The total number of pods of those workloads.
     pub pods: i32,
-    /// Whether it also covers long-running pods that are not tested, whose number is unknown.
+    /// Whether the budget also covers an unknown number of long-running pods that are not tested.
     pub covers_untested: bool,
 }
 
@@ -52,29 +52,29 @@ pub struct Budget {
 pub struct Autoscaler {
     /// The index of its document.
     pub document: usize,
-    /// The JSON pointer of its minimum.
+    /// The JSON pointer of the minimum number of replicas.
     pub min_pointer: &'static str,
-    /// Its minimum, at least 1.
+    /// The minimum number of replicas, raised to at least 1.
     pub min: i32,
-    /// Whether its real minimum is 0.
+    /// Whether the configured minimum is 0.
     pub scales_to_zero: bool,
-    /// Its maximum.
+    /// The maximum number of replicas.
     pub max: i32,
 }
 
 /// An admission webhook.
 #[derive(Debug, Clone)]
 pub struct Webhook {
-    /// The index of the document of its configuration.
+    /// The index of the document with the webhook configuration.
     pub document: usize,
-    /// Its index in that configuration.
+    /// The index of the webhook in that configuration.
     pub index: usize,
-    /// Its fields, with Kubernetes' defaults.
+    /// The webhook's fields, with Kubernetes' defaults.
     pub json: Value,
 }
 
 impl Service {
-    /// Whether it has no cluster IP.
+    /// Whether the Service has no cluster IP.
     #[must_use]
     pub fn is_headless(&self) -> bool {
         self.spec.cluster_ip == "None"
@@ -82,7 +82,7 @@ impl Service {
 }
 
 impl Budget {
-    /// Returns how many pods it allows to be evicted when all are healthy. Kubernetes rounds both percentages up.
+    /// Returns how many evictions the budget allows when all pods are healthy. Kubernetes rounds both percentages up.
     #[must_use]
     pub fn allowed_evictions(&self) -> i32 {
         match (&self.spec.max_unavailable, &self.spec.min_available) {
@@ -95,7 +95,7 @@ impl Budget {
 }
 
 impl Model {
-    /// Whether labels select the pods of any object other than a workload.
+    /// Whether `labels` select the pods of any object other than `workload`.
     #[must_use]
     pub fn selects_others(&self, labels: &Labels, workload: &Workload) -> bool {
         let selector = Selector::from_map(labels);
@@ -115,7 +115,7 @@ impl Model {
         Some(items(&claim.json, "/spec/accessModes").any(|mode| mode == "ReadWriteMany" || mode == "ReadOnlyMany"))
     }
 
-    /// Returns a budget of a workload that allows no eviction. Drains leave the pods of a DaemonSet alone.
+    /// Returns a budget that allows no eviction of the workload's pods. Drains do not evict the pods of a DaemonSet.
     #[must_use]
     pub fn blocking_budget(&self, workload: &Workload) -> Option<&Budget> {
         let mut budgets = workload.budgets.iter().map(|index| &self.budgets[*index]);

@@ -1,9 +1,9 @@
-//! The typed model of a target. It is built once, and the plans, rules and reports read nothing else.
+//! The typed model of a target. The model is built once and is the only input of plans, rules and reports.
 //!
-//! `validation` decides which objects a cluster would accept (`api_versions` knows the removed ones). Each Deployment,
-//! StatefulSet and DaemonSet becomes a [`Workload`]. `traffic` finds the port that its users reach, `settings` reads its
-//! configuration, `permissions` its RBAC rules, and `role` concludes what kind of program it is. `facts` has what the user
-//! states, and `hooks` what commands are known to do.
+//! `validation` decides which objects a cluster would accept (`api_versions` lists the removed API versions). Each
+//! Deployment, StatefulSet and DaemonSet becomes a [`Workload`]. `traffic` finds the port that serves a workload's
+//! users, `settings` reads its configuration, `permissions` reads its RBAC rules, and `role` infers what kind of
+//! program it is. `facts` holds what the user states about an app, and `hooks` analyzes container commands.
 
 mod api_versions;
 mod facts;
@@ -36,10 +36,10 @@ pub use workload::{Exclusion, HOSTNAME_LABEL, Pin, Strategy, Workload, ZONE_LABE
 
 use crate::target::{Document, Skipped, Target};
 
-/// The largest number of workloads in one target.
+/// The maximum number of workloads in one target.
 pub const MAX_WORKLOADS: usize = 500;
 
-/// What the user says about the apps and the cluster, apart from the manifests.
+/// What the user specifies about the apps and the cluster outside the manifests.
 #[derive(Debug, Clone, Default)]
 pub struct Context {
     /// The facts of the project file, by workload name or `namespace/name`.
@@ -50,7 +50,7 @@ pub struct Context {
     pub kubernetes_minor: Option<u32>,
 }
 
-/// A target, understood.
+/// The typed model of a target.
 #[derive(Debug, Clone, Default)]
 pub struct Model {
     /// The documents as the user wrote them. Everything else refers to them by index.
@@ -71,11 +71,11 @@ pub struct Model {
     pub webhooks: Vec<Webhook>,
     /// The namespaces that have a ResourceQuota.
     pub quota_namespaces: BTreeSet<String>,
-    /// What is wrong without running anything.
+    /// The problems found by static validation.
     pub problems: Vec<Problem>,
     /// The workloads that are not tested.
     pub skipped: Vec<Skipped>,
-    /// The real programs that the manifests name and that may run: one sentence for each.
+    /// A one-line description of each real program that the manifests name and that may run.
     pub programs: Vec<String>,
     /// The minor version of the user's Kubernetes; `None` for a current one.
     pub kubernetes_minor: Option<u32>,
@@ -86,24 +86,24 @@ pub struct Model {
 pub struct Object {
     /// The index of its document.
     pub document: usize,
-    /// Its kind.
+    /// The kind.
     pub kind: Kind,
-    /// Its namespace; empty if its kind has none.
+    /// The namespace; empty for a cluster-scoped kind.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
     /// The object with Kubernetes' defaults, and without the fields that a server sets.
     pub json: Value,
 }
 
 impl Object {
-    /// Returns the name of its kind.
+    /// Returns the name of the object's kind.
     #[must_use]
     pub fn kind_name(&self) -> &'static str {
         self.kind.info().kind
     }
 
-    /// Returns a field as a type, or the type's default if the field is absent. Validation has checked the types.
+    /// Deserializes a field, or returns the default if the field is absent. Validation has already checked the types.
     fn field<T: DeserializeOwned + Default>(&self, pointer: &str) -> T {
         self.json.pointer(pointer).and_then(|value| T::deserialize(value).ok()).unwrap_or_default()
     }

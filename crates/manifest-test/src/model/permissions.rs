@@ -9,11 +9,11 @@ use super::{Model, items, text};
 /// What a service account may do with the Kubernetes API.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Permissions {
-    /// It may watch objects.
+    /// The account may watch objects.
     pub watches: bool,
-    /// It may change objects other than Events and Leases.
+    /// The account may change objects other than Events and Leases.
     pub writes: bool,
-    /// It may change Leases, as leader election does.
+    /// The account may change Leases, as leader election does.
     pub holds_leases: bool,
 }
 

@@ -9,25 +9,25 @@ use squall_cluster::ProcessImages;
 
 use super::{Model, Program, items, text};
 
-/// The directories that every sandbox has anyway.
+/// The directories that are visible in every sandbox.
 const SYSTEM_DIRECTORIES: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 /// The directory with the keys of a local cluster.
 const CLUSTER_DIRECTORY: &str = ".squall";
-/// The pod specification of each kind of object that has one.
+/// The JSON pointers of the pod spec in the various kinds of objects.
 const POD_SPECS: [&str; 3] = ["/spec", "/spec/template/spec", "/spec/jobTemplate/spec/template/spec"];
 
 /// Which real programs may run.
 #[derive(Debug, Clone, Default)]
 pub struct ProgramPolicy {
-    /// How they run.
+    /// How programs are run.
     pub mode: ProcessImages,
-    /// The project directory, in which relative paths begin.
+    /// The project directory, which is the base of relative paths.
     pub project: PathBuf,
     /// Other files and directories that the user allows.
     pub allowed: Vec<PathBuf>,
 }
 
-/// Announces the programs that may run, and removes the objects that name others.
+/// Lists the programs that may run in the model, and rejects the objects that name a forbidden program.
 pub fn check(model: &mut Model, policy: &ProgramPolicy) {
     if policy.mode == ProcessImages::Off {
         return simulate_all(model);
@@ -85,21 +85,22 @@ pub fn images(object: &Value) -> impl Iterator<Item = &str> {
 }
 
 impl ProgramPolicy {
-    /// Returns a path of a program that leads outside the allowed directories, after following symbolic links.
+    /// Returns the first of a program's paths that resolves, through any symbolic links, outside the allowed
+    /// directories.
     fn forbidden_path(&self, program: &Program) -> Option<PathBuf> {
         if self.mode == ProcessImages::Plain {
             return None;
         }
         let mut paths: Vec<PathBuf> =
             program.files.iter().chain(&program.root).map(|path| self.project.join(path)).collect();
-        // With a root, the command and the working directory are inside it.
+        // If the program has a root directory, the command and the working directory are inside it.
         if program.root.is_none() {
             let workdir = program.workdir.as_ref().map(|workdir| self.project.join(workdir));
             paths.extend(workdir.iter().chain([&self.project]).map(|directory| directory.join(program.executable())));
             paths.extend(workdir);
         }
         let allowed = SYSTEM_DIRECTORIES.iter().map(Path::new).chain(self.allowed.iter().map(PathBuf::as_path));
-        // A home directory holds keys, so it is no project even if the test runs in it.
+        // A home directory contains keys, so it never counts as the project, even if the test runs in it.
         let is_project =
             self.project.parent().is_some() && std::env::home_dir().is_none_or(|home| !home.starts_with(&self.project));
         let allowed: Vec<PathBuf> =

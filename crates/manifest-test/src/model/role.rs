@@ -1,4 +1,4 @@
-//! Concludes what kind of program a workload is: whether it has users, and whether a second pod would be safe.
+//! Infers what kind of program a workload is: whether it has users, and whether a second pod would be safe.
 
 use std::collections::BTreeSet;
 
@@ -31,7 +31,7 @@ const DATA_STORES: [&str; 22] = [
     "vault",
     "zookeeper",
 ];
-/// The endings of images that work with a data store and hold no data themselves.
+/// The name suffixes of images that work with a data store but hold no data themselves.
 const DATA_TOOLS: [&str; 7] = ["-k8s", "-ui", "bouncer", "exporter", "express", "operator", "proxy"];
 /// The registered ports of SQL Server, Oracle, ZooKeeper, etcd, MySQL, PostgreSQL, AMQP, Redis, Cassandra, memcached and MongoDB.
 const DATA_STORE_PORTS: [i32; 11] = [1433, 1521, 2181, 2379, 3306, 5432, 5672, 6379, 9042, 11211, 27017];
@@ -41,35 +41,35 @@ const LOCAL_STATE_IMAGES: [&str; 7] = ["dex", "gitea", "grafana", "jenkins", "ke
 /// What kind of program a workload is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// It serves users, and its pods are interchangeable.
+    /// Serves users with interchangeable pods.
     Server,
-    /// It must not get a second pod. It may have users.
+    /// Must not get a second pod. May have users.
     Singleton(Singleton),
-    /// It is a data store with several members. Its clients know the members, and reconnect.
+    /// A data store with several members. Clients know the members and reconnect.
     ReplicatedStore,
-    /// It watches the Kubernetes API and has no users.
+    /// Watches the Kubernetes API and has no users.
     Controller {
         /// Whether its pods elect a leader.
         elects_leader: bool,
     },
-    /// It has no users: a queue worker, an agent or an exporter.
+    /// Has no users: a queue worker, an agent or an exporter.
     Worker,
 }
 
 /// Why a workload must not get a second pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Singleton {
-    /// The user says so.
+    /// The user has stated it as a fact.
     Stated,
-    /// It is a StatefulSet of one pod, or its image is a data store.
+    /// The workload is a StatefulSet with one pod, or its image is a data store.
     DataStore,
-    /// It has a persistent volume.
+    /// The workload has a persistent volume.
     Disk,
-    /// It seems to keep state inside the pod. Its strategy runs two pods during a rollout all the same.
+    /// The workload seems to keep state inside the pod, although its strategy runs two pods during a rollout.
     LocalState,
-    /// Its strategy never runs two pods at once.
+    /// The workload's strategy never runs two pods at once.
     NoOverlap,
-    /// It is a controller that writes without leader election.
+    /// The workload is a controller that writes without leader election.
     Unelected,
 }
 
@@ -84,7 +84,7 @@ pub fn assign(model: &mut Model) {
         let account = Some(workload.pod().service_account_name.as_str()).filter(|name| !name.is_empty());
         let key = [&workload.object.namespace, account.unwrap_or("default")].map(str::to_owned);
         workload.permissions = accounts.get(&key).copied().unwrap_or_default();
-        // Such a controller has a Service so that it can be scraped, whatever the port is called.
+        // A controller like this has a Service only for metrics scraping, whatever the port is called.
         let is_lone_controller = workload.permissions.watches
             && workload.strategy == Strategy::Recreate
             && workload.claims().next().is_none()

@@ -15,18 +15,18 @@ const SHUTDOWN_DELAYS: [&str; 5] =
 /// The flags that precede a host name in the commands of probes.
 const HOST_FLAGS: [&str; 5] = ["--host", "-h", "-vz", "-z", "-zv"];
 
-/// What the configuration of a workload reveals.
+/// What can be inferred from the configuration of a workload.
 #[derive(Debug, Clone, Default)]
 pub struct Settings {
-    /// The indexes of the Services that it names.
+    /// The indexes of the Services that the configuration names.
     pub services: BTreeSet<usize>,
-    /// The numbers in it that may be ports.
+    /// The numbers in the configuration that may be ports.
     pub ports: BTreeSet<u16>,
-    /// Whether it configures a delay between SIGTERM and closing its listener.
+    /// Whether a delay between SIGTERM and closing the listener is configured.
     pub delays_shutdown: bool,
-    /// Whether it mentions SQLite.
+    /// Whether the configuration mentions SQLite.
     pub uses_sqlite: bool,
-    /// Whether it switches leader election on or off.
+    /// Whether leader election is enabled; `None` if the configuration does not mention it.
     pub leader_election: Option<bool>,
 }
 
@@ -39,7 +39,7 @@ impl<'a> Hosts<'a> {
         Self(services.map(|(index, service)| ([&*service.object.namespace, &service.object.name], index)).collect())
     }
 
-    /// Returns the Service that a host name means in a namespace: `db`, `db.shop.svc` or `db-0.db`.
+    /// Resolves a host name such as `db`, `db.shop.svc` or `db-0.db` to a Service, relative to `namespace`.
     fn resolve(&self, host: &str, namespace: &str) -> Option<usize> {
         let labels: Vec<&str> = host.splitn(4, '.').collect();
         let find = |namespace: &str, name: &str| self.0.get(&[namespace, name]).copied();
@@ -147,7 +147,7 @@ fn probed_service(probe: &Probe, namespace: &str, hosts: &Hosts<'_>) -> Option<u
     probed_hosts(probe).into_iter().find_map(|host| hosts.resolve(host, namespace))
 }
 
-/// Returns the words of an `exec` probe that stand where a host name would.
+/// Returns the words of an `exec` probe that are in the position of a host name.
 fn probed_hosts(probe: &Probe) -> Vec<&str> {
     let command = probe.handler.exec.iter().flat_map(|exec| &exec.command);
     let words: Vec<&str> =

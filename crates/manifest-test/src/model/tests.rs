@@ -1,4 +1,4 @@
-//! What the model concludes from manifests.
+//! Tests of what the model infers from manifests.
 
 use super::*;
 use crate::fixtures::{DATABASE, GOOD, edited, model, target};

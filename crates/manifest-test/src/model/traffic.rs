@@ -40,7 +40,7 @@ pub struct Entry {
     pub service: usize,
     /// The index of the port in the Service.
     pub port_index: usize,
-    /// That port.
+    /// The Service port.
     pub port: ServicePort,
     /// The port of the pod; `None` if `targetPort` is a name that no container declares.
     pub container_port: Option<i32>,
@@ -48,7 +48,7 @@ pub struct Entry {
     pub host: String,
     /// The path of the requests.
     pub path: String,
-    /// Whether an Ingress, a route, a load balancer or the apiserver sends it requests.
+    /// Whether an Ingress, a route, a load balancer or the apiserver sends requests to the Service.
     pub is_exposed: bool,
 }
 
@@ -103,7 +103,7 @@ pub fn routes(model: &Model) -> Routes {
     routes
 }
 
-/// Collects what may be names of Services in the specification of a route.
+/// Collects the strings in a route's spec that may be Service names.
 fn collect_names<'a>(value: &'a Value, names: &mut Vec<&'a str>) {
     match value {
         Value::Array(items) => items.iter().for_each(|item| collect_names(item, names)),

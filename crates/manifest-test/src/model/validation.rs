@@ -36,14 +36,14 @@ const INDIRECT_WORKLOADS: [(&str, &str); 7] = [
 /// The kinds of workload that are tested.
 const TESTED_KINDS: [&str; 3] = ["DaemonSet", "Deployment", "StatefulSet"];
 
-/// Something that is wrong without running anything.
+/// A problem found by static validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// The kind of problem.
     pub kind: ProblemKind,
     /// The object; empty for a file that cannot be read.
     pub object: String,
-    /// Where it is wrong.
+    /// The location of the problem.
     pub location: Location,
     /// What is wrong.
     pub message: String,
@@ -58,7 +58,7 @@ pub enum ProblemKind {
     IgnoredField,
     /// Two documents define the same object differently.
     Conflict,
-    /// Two documents define the same object alike.
+    /// Two documents define the same object identically.
     Repetition,
 }
 
@@ -193,7 +193,7 @@ fn accept(model: &mut Model, index: usize, kind: Kind) -> Result<(), Rejection> 
         metadata.name = format!("{}{index}", metadata.generate_name);
     }
     object.set_defaults();
-    // This comes before the fields that a server generates, which it would reject in a request.
+    // Take the JSON before `prepare_create` adds generated fields, which a server would reject in a request.
     let json = without_server_fields(&object.to_json());
     object.prepare_create();
     let mut errors = Errors::default();

@@ -1,4 +1,4 @@
-//! A Deployment, StatefulSet or DaemonSet, with what the rest of the manifests say about it.
+//! A Deployment, StatefulSet or DaemonSet, with everything that the other manifests imply about it.
 
 use std::collections::HashMap;
 use std::path::Path;
@@ -18,27 +18,27 @@ use super::{
     probe_port, text,
 };
 
-/// The label of a node with its name.
+/// The node label that holds the node's name.
 pub const HOSTNAME_LABEL: &str = "kubernetes.io/hostname";
-/// The label of a node with its zone.
+/// The node label that holds the node's zone.
 pub const ZONE_LABEL: &str = "topology.kubernetes.io/zone";
 /// The taint of a node that does not respond.
 const UNREACHABLE_TAINT: &str = "node.kubernetes.io/unreachable";
-/// The directories of a node that pods mount for its sockets, devices and logs, and not to keep data.
+/// The host directories that pods mount for sockets, devices and logs rather than for data.
 const NODE_SYSTEM_PATHS: [&str; 8] = ["/dev", "/etc", "/proc", "/run", "/sys", "/usr", "/var/log", "/var/run"];
-/// The longest title. Titles become parts of file names.
+/// The maximum length of a title. Titles become parts of file names.
 const MAX_TITLE: usize = 100;
 
 /// A workload that is tested.
 #[derive(Debug, Clone)]
 pub struct Workload {
-    /// Its name in reports, which is unique in its target: `web`, or `web-shop-3` if others have its name.
+    /// The name in reports, unique within the target: `web`, or `web-shop-3` if several workloads share the name.
     pub title: String,
-    /// Its kind.
+    /// The kind of workload.
     pub kind: Rolled,
     /// The object, with Kubernetes' defaults.
     pub object: Object,
-    /// The smallest number of pods that it runs: `spec.replicas`, or the minimum of its autoscaler.
+    /// The minimum number of pods: `spec.replicas`, or the minimum of the autoscaler.
     pub replicas: i32,
     /// `spec.replicas`, if the manifest sets it.
     pub declared_replicas: Option<i32>,
@@ -48,53 +48,54 @@ pub struct Workload {
     pub shares_selector: bool,
     /// `spec.template`.
     pub template: PodTemplateSpec,
-    /// How a new version replaces its pods.
+    /// How a new version replaces the pods.
     pub strategy: Strategy,
     /// `spec.minReadySeconds`.
     pub min_ready_seconds: i32,
     /// `spec.progressDeadlineSeconds` of a Deployment.
     pub progress_deadline_seconds: Option<i32>,
-    /// What the user states about it.
+    /// The facts that the user has stated.
     pub facts: Facts,
-    /// The index of the container that serves its users and gets the new versions.
+    /// The index of the main container, which serves users and gets the new versions.
     pub main: usize,
-    /// The indexes of the Services that select its pods.
+    /// The indexes of the Services that select the pods.
     pub services: Vec<usize>,
-    /// The indexes of the budgets that cover its pods.
+    /// The indexes of the budgets that cover the pods.
     pub budgets: Vec<usize>,
-    /// Its autoscaler.
+    /// The autoscaler that targets the workload.
     pub autoscaler: Option<Autoscaler>,
-    /// Where its users reach it; `None` if it has none.
+    /// Where users reach the workload; `None` if it has no users.
     pub entry: Option<Entry>,
-    /// Whether other workloads serve behind the Service of that entry too, like one for each zone or a canary.
+    /// Whether other workloads are behind the entry's Service too, such as per-zone copies or a canary.
     pub has_peers: bool,
-    /// What its configuration reveals.
+    /// What can be inferred from the workload's configuration.
     pub settings: Settings,
-    /// What its service account may do.
+    /// The permissions of the workload's service account.
     pub permissions: Permissions,
-    /// The indexes of the workloads that it connects to and that connect to no others: its databases and queues.
+    /// The indexes of the workload's databases and queues: the workloads that it connects to and that connect to no
+    /// others.
     pub dependencies: Vec<usize>,
-    /// What kind of program it is.
+    /// What kind of program the workload is.
     pub role: Role,
-    /// Whether it is a data store that the user runs but does not develop, so that broken versions are not tried.
+    /// Whether this is a data store that the user runs but does not develop. Broken versions of it are not tested.
     pub is_back_end: bool,
 }
 
 /// How a new version replaces the pods of a workload.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Strategy {
-    /// A Deployment replaces a few at a time.
+    /// A Deployment replaces a few pods at a time.
     Rolling {
         /// `maxSurge`.
         max_surge: IntOrString,
         /// `maxUnavailable`.
         max_unavailable: IntOrString,
     },
-    /// A Deployment removes all before it creates new ones.
+    /// A Deployment removes all pods before it creates new ones.
     Recreate,
-    /// A StatefulSet or a DaemonSet replaces one after the other.
+    /// A StatefulSet or a DaemonSet replaces one pod after the other.
     InPlace,
-    /// An operator does it: `OnDelete`, or a partition.
+    /// Pods are replaced manually or by an operator: `OnDelete`, or a partition.
     Manual,
 }
 
@@ -206,7 +207,8 @@ impl Workload {
         })
     }
 
-    /// Describes a readiness or startup probe that can never succeed, because its port name means nothing in its container.
+    /// Describes a readiness or startup probe that can never succeed, because its container does not declare the port
+    /// name.
     fn undeclared_probe_port(&self) -> Option<String> {
         self.running_containers().find_map(|container| {
             let mut ports =
@@ -220,13 +222,13 @@ impl Workload {
         })
     }
 
-    /// Returns the specification of its pods.
+    /// Returns the pod spec.
     #[must_use]
     pub fn pod(&self) -> &PodSpec {
         &self.template.spec
     }
 
-    /// Returns the container that serves its users and gets the new versions.
+    /// Returns the main container, which serves users and gets the new versions.
     #[must_use]
     pub fn container(&self) -> &Container {
         &self.pod().containers[self.main]
@@ -238,13 +240,13 @@ impl Workload {
         self.pod().containers.iter().chain(sidecars)
     }
 
-    /// Returns the real program of its main container.
+    /// Returns the real program of the main container.
     #[must_use]
     pub fn program(&self) -> Option<Program> {
         self.facts.process.clone().or_else(|| Program::of_image(&self.container().image))
     }
 
-    /// Whether its pods elect a leader, going by its settings or else by its permissions.
+    /// Whether the pods elect a leader, according to the settings or, failing that, the permissions.
     #[must_use]
     pub fn elects_leader(&self) -> bool {
         self.settings.leader_election.unwrap_or(self.permissions.holds_leases)
@@ -276,7 +278,8 @@ impl Workload {
         claims.map(|claim| claim.claim_name.as_str())
     }
 
-    /// Whether it keeps data in a volume that is not a claim: a disk, a network file system or a directory of its node.
+    /// Whether the workload keeps data in a volume that is not a claim: a disk, a network file system or a host
+    /// directory.
     #[must_use]
     pub fn has_inline_disk(&self) -> bool {
         items(&self.object.json, "/spec/template/spec/volumes").filter_map(Value::as_object).flatten().any(
@@ -298,7 +301,8 @@ impl Workload {
         )
     }
 
-    /// Returns the one node or zone in which its pods must run. With peers, others may serve from elsewhere, so there is none.
+    /// Returns whether the pods are pinned to one node or zone. Returns `None` if the workload has peers, which may
+    /// serve from elsewhere.
     #[must_use]
     pub fn pin(&self) -> Option<Pin> {
         if self.has_peers {
@@ -319,7 +323,7 @@ impl Workload {
         keys.iter().any(|key| is_zone_label(key)).then_some(Pin::Zone)
     }
 
-    /// Returns where no two of its pods can run together.
+    /// Returns the topology domain in which at most one of the pods can run.
     #[must_use]
     pub fn exclusion(&self) -> Option<Exclusion> {
         let pod = self.pod();
@@ -334,7 +338,8 @@ impl Workload {
         (!own.is_empty() || ports.any(|port| port.host_port != 0 || pod.host_network)).then_some(Exclusion::Node)
     }
 
-    /// Returns the index of the toleration that keeps its pods on a dead node, and for how many seconds; `None` for ever.
+    /// Returns the index of the toleration that keeps the pods on a dead node, and its duration in seconds (`None`
+    /// means forever).
     #[must_use]
     pub fn dead_node_toleration(&self) -> Option<(usize, Option<i64>)> {
         // Kubernetes uses the first toleration that matches a taint.

@@ -1,10 +1,10 @@
-//! Says what a plan takes for granted about a target.
+//! Lists the assumptions that a plan makes about a target.
 
 use super::references::{AUTOMATIC, Reference, References, collect_references};
 use super::size::tested_replicas;
 use crate::model::{Model, PreStop, Workload};
 
-/// Returns what the test takes for granted about a target, one sentence each.
+/// Returns the assumptions that the test makes about a target, one sentence each.
 #[must_use]
 pub fn assumptions(model: &Model) -> Vec<String> {
     let mut references = References::new();

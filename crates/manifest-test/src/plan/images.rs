@@ -17,16 +17,16 @@ pub const SIDECAR: &str = "squall.test/other/sidecar:current";
 pub const TASK: &str = "squall.test/other/task:current";
 /// The tag of the version that is deployed first.
 pub const CURRENT: &str = "current";
-/// How many seconds an app is assumed to take until it listens.
+/// The assumed startup time of an app, in seconds.
 const START_SECONDS: u64 = 1;
-/// The same for a new version without a readiness probe. A start as short as the delay of the nodes would lose requests in
-/// one run and none in the next.
+/// The assumed startup time of a new version without a readiness probe. If this were as short as the endpoint
+/// propagation delay, requests would be lost in some runs but not in others.
 const UNPROBED_START_SECONDS: u64 = 3;
-/// How many seconds the slow version takes until it listens.
+/// The startup time of the slow version, in seconds.
 pub const SLOW_START_SECONDS: u64 = 40;
-/// How many seconds the crashing version runs.
+/// How long the crashing version runs, in seconds.
 const CRASH_SECONDS: u64 = 8;
-/// How many seconds the first pull on a node takes.
+/// The duration of the first image pull on a node, in seconds.
 const PULL_SECONDS: u64 = 3;
 
 /// Returns the image of a workload with a tag.
@@ -34,12 +34,12 @@ pub fn name(workload: &Workload, tag: &str) -> String {
     format!("squall.test/{}:{tag}", workload.title)
 }
 
-/// Returns the image that a check rolls out. No catalogue has the tag `not-found`.
+/// Returns the image that a check rolls out. The tag `not-found` is never in the catalog.
 pub fn of_check(workload: &Workload, check: Check) -> String {
     name(workload, if check == Check::NoImage { "not-found" } else { check.name() })
 }
 
-/// Returns the entries of the image catalogue.
+/// Returns the entries of the image catalog.
 pub fn catalogue(model: &Model, batch: &Batch, checks: &[Check]) -> Vec<Map<String, Value>> {
     let mut entries = vec![json!({"name": SIDECAR}), json!({"name": TASK, "nature": "shell"})];
     // These programs have passed the policy, which may allow more than the runtime would for an image without an entry.
@@ -78,7 +78,7 @@ fn entry(workload: &Workload, check: Option<Check>) -> Value {
         "name": name(workload, tag),
         "pullTime": duration::format(lab_seconds(PULL_SECONDS)),
         "startTime": duration::format(lab_time(start)),
-        // A request takes as long as it takes, whatever the speed of the cluster.
+        // The response time is not scaled by the speed of the test cluster.
         "answerTime": duration::format(facts.answers_in.unwrap_or_default()),
         "answer": {"status": 200, "body": format!("This is {tag} running in pod {{pod}}\n")},
         "shutdown": facts.on_sigterm.unwrap_or(assumed_shutdown),

@@ -1,9 +1,10 @@
 //! Turns a model and some checks into a [`Scenario`] for the lab.
 //!
-//! The lab does not deploy the user's objects as they are. `pods` replaces each container by a simulated one and removes
-//! what only the user's cluster can provide, `size` shrinks large workloads, `objects` chooses what to deploy, `references`
-//! adds what the manifests take for granted, and `assumptions` says so.
-//! `images` describes the versions of each app, `timing` derives timeouts, and `steps` has the steps of each check.
+//! The lab does not deploy the user's objects unchanged. `pods` replaces each container with a simulated one and
+//! removes what only the user's cluster can provide. `size` shrinks large workloads, `objects` chooses what to deploy,
+//! `references` adds the objects that the manifests expect to exist, and `assumptions` lists these changes for the
+//! report. `images` describes the versions of each app, `timing` derives timeouts, and `steps` defines the steps of
+//! each check.
 
 mod assumptions;
 mod images;
@@ -34,7 +35,7 @@ use crate::model::{Model, Workload};
 pub const ZONES: [&str; 4] = ["zone-a", "zone-a", "zone-b", "zone-c"];
 /// The number of workloads on one cluster, apart from their dependencies.
 const BATCH_SIZE: usize = 12;
-/// The limit of a whole scenario. Each step has its own timeout, so this is only a safety net.
+/// The timeout of a whole scenario. Each step has its own timeout, so this is only a safety net.
 const SCENARIO_LIMIT: Duration = Duration::from_secs(60 * 60);
 /// How long the cluster may take to recover after the last check.
 const SETTLE_TIME: Duration = Duration::from_secs(20);
@@ -44,19 +45,19 @@ const SETTLE_TIME: Duration = Duration::from_secs(20);
 pub struct Batch {
     /// The indexes of the workloads that are observed.
     pub observed: BTreeSet<usize>,
-    /// The indexes of all that are deployed: the observed ones and those that affect them.
+    /// The indexes of all deployed workloads: the observed ones and those that affect them.
     pub deployed: BTreeSet<usize>,
 }
 
 /// How the cluster of a run differs from the usual one.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Variant {
-    /// It does not.
+    /// The default cluster.
     #[default]
     Usual,
     /// A refused connection is retried at another pod, as some ingress controllers do.
     Retries,
-    /// It has an additional tainted node, like a control-plane node.
+    /// The cluster has an additional tainted node, like a control-plane node.
     TaintedNode,
 }
 
@@ -65,7 +66,7 @@ pub enum Variant {
 pub struct Plan {
     /// The scenario. Its directory is not set.
     pub scenario: Scenario,
-    /// The files that its commands use, by name.
+    /// The files that the scenario's commands use, by name.
     pub files: BTreeMap<String, String>,
     /// The arms of the observed workloads.
     pub workloads: Vec<WorkloadArm>,
@@ -91,7 +92,7 @@ pub struct WorkloadArm {
 pub struct Window {
     /// The check.
     pub check: Check,
-    /// The barrier at whose end the check starts.
+    /// The barrier step after which the check starts.
     pub start: usize,
     /// The last step, after the workload has recovered.
     pub end: usize,
@@ -106,7 +107,8 @@ pub fn batches(model: &Model) -> Vec<Batch> {
 }
 
 impl Batch {
-    /// Returns the batch that observes some workloads. Those that share a budget or a Service with them are deployed too.
+    /// Returns the batch that observes the given workloads. Workloads that share a budget or a Service with them are
+    /// deployed too.
     #[must_use]
     pub fn of(model: &Model, observed: BTreeSet<usize>) -> Self {
         let related = observed.iter().map(|index| &model.workloads[*index]).flat_map(|workload| {
@@ -121,7 +123,7 @@ impl Batch {
         Self { observed, deployed }
     }
 
-    /// Returns those of the checks that apply to an observed workload.
+    /// Returns the checks that apply to at least one observed workload.
     #[must_use]
     pub fn applicable(&self, model: &Model, checks: &[Check]) -> Vec<Check> {
         let applies = |check: &Check| self.observed.iter().any(|index| check.applies(model, &model.workloads[*index]));

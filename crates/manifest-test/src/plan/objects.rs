@@ -1,4 +1,4 @@
-//! Chooses the objects that the test cluster gets, and adapts them to it.
+//! Chooses the objects to deploy to the test cluster, and adapts them for it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,7 +12,7 @@ use super::size::{self, tested_replicas};
 use super::{Batch, pods, timing};
 use crate::model::{Budget, Model, Object, Service, Workload, items, text};
 
-/// The file with the objects that are in no namespace.
+/// The file with the cluster-scoped objects.
 pub const CLUSTER_FILE: &str = "cluster.yaml";
 /// The file with the admission webhooks, which only the check `webhook` applies.
 pub const WEBHOOKS_FILE: &str = "webhooks.yaml";
@@ -20,7 +20,7 @@ pub const WEBHOOKS_FILE: &str = "webhooks.yaml";
 const ADMISSION_KINDS: [&str; 3] = ["Namespace", "LimitRange", "ResourceQuota"];
 /// The kinds that pods refer to.
 const CONFIGURATION_KINDS: [&str; 3] = ["ConfigMap", "Secret", "ServiceAccount"];
-/// The kinds that only a real program can notice.
+/// The kinds that matter only to real programs.
 const PROGRAM_KINDS: [&str; 8] =
     ["ClusterRole", "ClusterRoleBinding", "CronJob", "CustomResourceDefinition", "Job", "Pod", "Role", "RoleBinding"];
 
@@ -53,7 +53,8 @@ impl Deployment {
             false => batch.workloads(model).flat_map(|workload| workload.services.iter().copied()).collect(),
         };
         objects.extend(services.iter().map(|index| lab_service(&model.services[*index])));
-        // Kubernetes refuses to evict a pod with several budgets. A rule reports that, and the drain goes on with one.
+        // Kubernetes does not evict a pod that has several budgets. A rule reports that case; deploy only the first
+        // budget, so that the drain can proceed.
         let budgets: BTreeSet<usize> =
             batch.workloads(model).flat_map(|workload| workload.budgets.iter().copied()).collect();
         let budgets = budgets.iter().map(|index| (index, &model.budgets[*index]));
@@ -213,7 +214,8 @@ fn lab_budget(model: &Model, batch: &Batch, budget: &Budget) -> Value {
     object
 }
 
-/// Returns a configuration whose webhooks lead nowhere, so that the test cluster never calls an address from a manifest.
+/// Returns a webhook configuration that points to a nonexistent Service, so that the test cluster never calls an
+/// address from a manifest.
 fn lab_webhooks(configuration: &Object) -> Value {
     let mut object = configuration.json.clone();
     for webhook in object.get_mut("webhooks").and_then(Value::as_array_mut).into_iter().flatten() {

@@ -1,7 +1,8 @@
 //! Builds the pod template that the test cluster runs in place of the user's.
 //!
-//! Squall cannot know what a command or a script does in the user's image, so it assumes that the program works: it listens
-//! wherever Services and probes point, and keeps running. What only the user's cluster provides is taken as provided.
+//! Squall cannot know what a command or a script does in the user's image, so it assumes that the program works: it
+//! listens wherever Services and probes point, and keeps running. Anything that only the user's cluster provides is
+//! assumed to be available.
 
 use std::collections::BTreeSet;
 
@@ -15,18 +16,18 @@ use squall_api::quantity::{self, Milli};
 use super::{ZONES, images, node_name, timing};
 use crate::model::{HOSTNAME_LABEL, Model, Pin, Program, Workload, ZONE_LABEL, exits_at_once, probe_port, probes};
 
-/// The annotation of a pod with the title of its workload.
+/// The pod annotation that holds the title of the pod's workload.
 pub const WORKLOAD_ANNOTATION: &str = "squall.test/workload";
-/// The first port for containers that have none of their own.
+/// The first port assigned to containers that have no port.
 const SPARE_PORT: i32 = 29_000;
-/// How long a container with an assumed start time lives at least before a probe kills it.
+/// The minimum time before a probe may kill a container whose start time is assumed.
 const START_ALLOWANCE_SECONDS: i32 = 10;
-/// The requests that exceed the largest machines for rent: 500 CPUs, which is often meant as `500m`, and 32 TiB.
+/// Requests that exceed the largest cloud machines: 500 CPUs (often a typo for `500m`) and 32 TiB.
 const IMPOSSIBLE_REQUESTS: [(&str, Milli); 2] = [("cpu", Milli(500_000)), ("memory", Milli((32 << 40) * 1_000))];
-/// The tags by which people mean an image that does not exist.
+/// The tags that conventionally denote a nonexistent image.
 const MISSING_TAGS: [&str; 4] = [":does-not-exist", ":missing", ":nonexistent", ":not-found"];
 
-/// Returns the template for the test cluster. The main container comes first in it.
+/// Returns the template for the test cluster, with the main container first.
 pub fn template(model: &Model, workload: &Workload) -> PodTemplateSpec {
     let mut template = workload.template.clone();
     template.metadata.annotations.insert(WORKLOAD_ANNOTATION.to_owned(), workload.title.clone());
@@ -79,7 +80,8 @@ pub fn has_impossible_request(workload: &Workload) -> bool {
     })
 }
 
-/// Lets the pod run on the test nodes. These stand for whichever nodes it asks for, unless it asks for one node or one zone.
+/// Makes the pod schedulable on the test nodes. The test nodes stand in for whichever nodes the pod requires; only a
+/// restriction to one node or one zone is kept.
 fn place(pod: &mut PodSpec, workload: &Workload) {
     pod.node_selector = match workload.pin() {
         Some(Pin::Node) => [(HOSTNAME_LABEL.to_owned(), node_name(0))].into(),
@@ -90,7 +92,7 @@ fn place(pod: &mut PodSpec, workload: &Workload) {
         if let Some(nodes) = &mut affinity.node_affinity {
             nodes.required_during_scheduling_ignored_during_execution = None;
         }
-        // The pods that it must run beside may be deployed elsewhere.
+        // The pods that this pod must run next to may not be deployed in this cluster.
         if let Some(pods) = &mut affinity.pod_affinity {
             let required = std::mem::take(&mut pods.required_during_scheduling_ignored_during_execution);
             let preferred =
@@ -118,7 +120,8 @@ fn place(pod: &mut PodSpec, workload: &Workload) {
     };
 }
 
-/// Replaces storage by empty directories, which follow a pod to any node. Real programs keep their claims, and so their data.
+/// Replaces storage with `emptyDir` volumes, which work on any node. Real programs keep their claims, so that their
+/// data persists.
 fn provide_volumes(pod: &mut PodSpec, workload: &Workload) {
     for volume in &mut pod.volumes {
         let source = &volume.volume_source;
@@ -139,14 +142,14 @@ pub fn empty_directory() -> VolumeSource {
     VolumeSource { empty_dir: Some(EmptyDirVolumeSource::default()), ..VolumeSource::default() }
 }
 
-/// Removes extended resources, and the other requests unless they matter.
+/// Removes extended resources. Unless `keeps_standard` is set, also removes everything else except the memory limit.
 fn reduce_resources(resources: &mut ResourceRequirements, keeps_standard: bool) {
     let is_standard = |name: &str| ["cpu", "memory", "ephemeral-storage"].contains(&name);
     resources.claims.clear();
     resources.limits.retain(|name, _| is_standard(name) && (keeps_standard || name == "memory"));
     resources.requests.retain(|name, _| is_standard(name) && keeps_standard);
     if !keeps_standard && resources.limits.contains_key("memory") {
-        // The limit of a real program is enforced, and would otherwise become its request.
+        // Keep the limit, which is enforced for real programs, but stop it from becoming the default request.
         resources.requests.insert("memory".to_owned(), quantity::Quantity { string: "0".to_owned() });
     }
 }
@@ -201,7 +204,7 @@ fn simulate_probes(container: &mut Container, model: &Model, workload: &Workload
         probe.initial_delay_seconds = timing::shortened(workload, probe.initial_delay_seconds);
         probe.period_seconds = timing::shortened(workload, probe.period_seconds);
     }
-    // Squall made up the start time, so no probe may kill the container for it.
+    // The start time is only assumed, so no probe may kill the container because of it.
     let killers =
         [&mut container.liveness_probe, &mut container.startup_probe].into_iter().filter_map(Option::as_deref_mut);
     for probe in killers.filter(|_| workload.facts.starts_in.is_none()) {
@@ -234,7 +237,7 @@ fn simulated_handler(probe: &Probe, own_port: i32, model: &Model, workload: &Wor
     handler
 }
 
-/// Replaces the program of a container by a simulated server with an image, or by a task that succeeds.
+/// Replaces the program of a container with a simulated server (`server_image`) or with a task that succeeds.
 fn simulate_program(container: &mut Container, server_image: Option<String>) {
     container.lifecycle = timing::hook_time(container).map(|time| {
         let command = vec!["sleep".to_owned(), time.as_secs_f64().to_string()];

@@ -22,7 +22,7 @@ pub struct Reference {
 /// The objects that pods refer to, each with the keys that they need.
 pub type References = BTreeMap<Reference, BTreeSet<String>>;
 
-/// Adds what the pods of an object refer to, unless that is optional.
+/// Adds the non-optional references of an object's pods.
 pub fn collect_references(object: &Value, references: &mut References) {
     fn walk(value: &Value, namespace: &str, references: &mut References) {
         let fields = value.as_object().into_iter().flatten();
@@ -55,7 +55,7 @@ impl Reference {
         Self { kind: object.kind_name(), namespace: object.namespace.clone(), name: object.name.clone() }
     }
 
-    /// Returns an object with nothing but what pods need of it.
+    /// Returns a minimal object that satisfies the reference.
     pub fn stub(&self, keys: &BTreeSet<String>) -> Value {
         let mut object = json!({"apiVersion": "v1", "kind": self.kind, "metadata": {"name": self.name, "namespace": self.namespace}});
         if self.kind == "PersistentVolumeClaim" {
@@ -65,7 +65,8 @@ impl Reference {
     }
 }
 
-/// A ConfigMap or Secret without data is a placeholder that a controller or a hook fills.
+/// Adds placeholder values for `keys` to a ConfigMap or Secret without data. A controller or a hook normally fills such
+/// an object.
 pub fn with_keys_if_empty(object: &Value, keys: &BTreeSet<String>) -> Value {
     let mut object = object.clone();
     let has_data = ["data", "stringData", "binaryData"]

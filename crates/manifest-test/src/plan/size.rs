@@ -5,7 +5,7 @@ use squall_lab::scenario::Rolled;
 use super::ZONES;
 use crate::model::{Exclusion, Workload};
 
-/// The largest number of pods with which a workload is tested.
+/// The maximum number of pods that a workload is tested with.
 const MAX_REPLICAS: i32 = 8;
 /// The number of pods that a user or an autoscaler adds.
 pub const ADDED_REPLICAS: i32 = 2;
@@ -28,7 +28,8 @@ pub fn capacity(workload: &Workload) -> i32 {
     }
 }
 
-/// Converts `count` out of `real` pods to a count out of `tested` pods. None stays none, all stay all, and some stay some.
+/// Converts `count` out of `real` pods to a count out of `tested` pods. Zero stays zero, all pods stay all pods, and
+/// any other count stays between the two.
 pub fn scale(count: i32, real: i32, tested: i32) -> i32 {
     if count <= 0 || count >= real {
         return if count <= 0 { 0 } else { tested };

@@ -1,7 +1,7 @@
 //! The steps of each check: what happens to the cluster, and what happens to each workload meanwhile.
 //!
-//! Each namespace has an arm that deploys its objects, and the first of these also injects the faults. Each workload has an
-//! arm that sends it requests and rolls it out. All arms meet before and after each check.
+//! Each namespace has an arm that deploys its objects; the first of these arms also injects the faults. Each workload
+//! has an arm that sends it requests and rolls it out. All arms synchronize at a barrier before and after each check.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -22,7 +22,7 @@ use crate::model::{HOSTNAME_LABEL, Model, Strategy, Workload, ZONE_LABEL, is_zon
 
 /// The number of clients that the workloads of a cluster share. Each workload gets at least two.
 const CLIENTS: usize = 4;
-/// The delay between two requests of a client, and what each workload of the cluster adds to it.
+/// The delay between two requests of a client: a base delay, plus an increment for each workload in the cluster.
 const REQUEST_DELAY: Duration = Duration::from_millis(10);
 const REQUEST_DELAY_PER_WORKLOAD: Duration = Duration::from_millis(2);
 /// How long a Service may take to respond once its pods are ready.
@@ -32,7 +32,7 @@ const BLOCKED_DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
 /// The ResourceQuota of the check `quota`.
 const FULL_QUOTA: &str = "squall-test-full";
 
-/// What the arms of a scenario are built from.
+/// The inputs for building the arms of a scenario.
 pub struct Script<'a> {
     pub model: &'a Model,
     pub batch: &'a Batch,
@@ -62,7 +62,7 @@ impl Script<'_> {
                     _ => {}
                 }
             }
-            // No workload can have a plus sign in its name.
+            // Workload names cannot contain a plus sign, so this name is unique.
             arm(format!("namespace+{namespace}"), namespace, steps)
         });
         arms.collect()
@@ -94,7 +94,7 @@ impl Script<'_> {
         steps
     }
 
-    /// Returns the steps of a check that each namespace takes.
+    /// Returns the steps of a check that run in each namespace.
     fn in_namespace(&self, check: Check, namespace: &str) -> Vec<Step> {
         let workloads = self.batch.workloads(self.model);
         match check {
@@ -119,7 +119,7 @@ impl Script<'_> {
         }
     }
 
-    /// Returns the steps of a check that happen once to the cluster.
+    /// Returns the steps of a check that run once for the whole cluster.
     fn in_cluster(&self, check: Check) -> Vec<Step> {
         match check {
             Check::Failover => vec![
@@ -165,7 +165,7 @@ impl Script<'_> {
             }
             steps.push(meet_after(check));
             steps.push(wait(rolled_out(workload, None), timeout));
-            // The last old pods terminate before the next check begins.
+            // Let the last old pods terminate before the next check starts.
             steps.push(Step::rest(
                 timing::hook_time(workload.container()).map_or(Duration::ZERO, timing::lab_time) + lab_seconds(3),
             ));
@@ -263,7 +263,8 @@ fn of_workload(check: Check, workload: &Workload) -> Vec<Step> {
     steps
 }
 
-/// Drains each node in turn, and then all at once. The namespaces meet, so that none uncordons a node that another drains.
+/// Drains each node in turn, and then all nodes at once. Barriers keep one namespace's arm from uncordoning a node that
+/// another arm is still draining.
 fn drains(within: Duration) -> Vec<Step> {
     let drain = |node: &str, within| {
         Step::Drain(Drain { node: node.to_owned(), within, name: node.to_owned(), optional: true })
@@ -301,7 +302,7 @@ fn ctl(words: &[&str]) -> Step {
     })
 }
 
-/// Lets the arm go on if a command fails.
+/// Lets the arm continue if a command fails.
 fn tolerant(step: Step) -> Step {
     match step {
         Step::Ctl(command) => Step::Ctl(Ctl { exit: Exit::Any, ..command }),
@@ -309,7 +310,7 @@ fn tolerant(step: Step) -> Step {
     }
 }
 
-/// Applies a file on the server, where no annotation limits the size of an object.
+/// Applies a file server-side, because the annotation of client-side apply limits the size of an object.
 fn apply(file: &str) -> Step {
     tolerant(ctl(&["apply", "--server-side", "--force-conflicts", "-f", file]))
 }
@@ -330,7 +331,7 @@ fn meet_after(check: Check) -> Step {
     meet(&format!("{check} is over"))
 }
 
-/// Waits for a number of seconds of a real cluster.
+/// Sleeps for the equivalent of `seconds` on a real cluster.
 fn pause(seconds: u64) -> Step {
     Step::rest(lab_seconds(seconds))
 }
@@ -343,7 +344,7 @@ fn rolled_out(workload: &Workload, image: Option<String>) -> Condition {
     Condition::RolledOut(Rollout { of: workload.kind, name: workload.object.name.clone(), image })
 }
 
-/// Kills a victim after a delay and restarts it after an outage. Both are seconds of a real cluster.
+/// Kills a victim after a delay and restarts it after an outage. Both durations are in seconds on a real cluster.
 fn kill(name: &str, victim: Victim, delay_seconds: u64, outage_seconds: u64) -> Step {
     Step::Fault(Box::new(FaultStep {
         name: name.to_owned(),

@@ -1,4 +1,4 @@
-//! What the test cluster gets in place of the user's manifests.
+//! Tests of how the user's manifests are adapted for the test cluster.
 
 use std::path::Path;
 

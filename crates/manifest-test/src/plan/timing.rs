@@ -1,4 +1,5 @@
-//! Derives the timeouts of a workload's steps from its own settings, so that slow is never mistaken for stuck.
+//! Derives the timeouts of a workload's steps from its own settings, so that a slow rollout is not mistaken for a stuck
+//! one.
 
 use std::time::Duration;
 
@@ -7,7 +8,7 @@ use squall_api::core::v1::{Container, Probe};
 use super::size::tested_replicas;
 use crate::model::{PreStop, Shutdown, Workload};
 
-/// The test cluster runs this many times as fast as a real one.
+/// The speed of the test cluster relative to a real cluster.
 const SPEED: u32 = 10;
 /// The longest `preStop` sleep of a simulated container. Every node has dropped the endpoint long before.
 pub const MAX_HOOK: Duration = Duration::from_secs(10);
@@ -21,9 +22,9 @@ const MAX_WAIT_SECONDS: i32 = 30;
 const DEFAULT_DEADLINE_SECONDS: i32 = 600;
 /// The time for scheduling a pod, pulling its images and starting it.
 const POD_OVERHEAD: Duration = Duration::from_secs(10);
-/// What every timeout adds for a busy machine, and for the start of a real program. It is time on the test cluster.
+/// The margin added to every timeout for a busy machine and for the start of a real program, in test cluster time.
 const MARGIN: Duration = Duration::from_secs(20);
-/// The longest that a step waits. It is time on the test cluster.
+/// The maximum timeout of a step, in test cluster time.
 const MAX_TIMEOUT: Duration = Duration::from_secs(10 * 60);
 
 /// Converts a time on a real cluster to the time on the test cluster.
@@ -42,7 +43,8 @@ pub fn lab_seconds(real: u64) -> Duration {
     lab_time(Duration::from_secs(real))
 }
 
-/// Shortens a wait that only delays a rollout. A workload with a tight progress deadline keeps its numbers.
+/// Caps a delay that only slows a rollout. The value is unchanged for a real program or a workload with a tight
+/// progress deadline.
 pub fn shortened(workload: &Workload, seconds: i32) -> i32 {
     let is_tight = workload.progress_deadline_seconds.is_some_and(|deadline| deadline < DEFAULT_DEADLINE_SECONDS);
     if is_tight || workload.program().is_some() { seconds } else { seconds.min(MAX_WAIT_SECONDS) }
@@ -89,7 +91,7 @@ pub fn rollout_timeout(workload: &Workload) -> Duration {
     one_pod.saturating_mul(tested_replicas(workload).unsigned_abs()).saturating_add(MARGIN).min(MAX_TIMEOUT)
 }
 
-/// Returns how long to wait for the first new pod where waiting in vain is the expected result.
+/// Returns the timeout for the first new pod, in checks where timing out is the expected result.
 pub fn first_pod_timeout(workload: &Workload) -> Duration {
     start_time(workload).saturating_add(stop_time(workload)).saturating_add(MARGIN / 4).min(MAX_TIMEOUT)
 }

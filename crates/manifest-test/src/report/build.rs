@@ -1,4 +1,4 @@
-//! Puts an [`Outcome`] into words.
+//! Builds the [`Report`] of an [`Outcome`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,7 +25,7 @@ use crate::target::{Document, Skipped, TargetKind};
 const WITHOUT_EFFECT: [&str; 3] = ["MutatingAdmissionPolicy", "NetworkPolicy", "ValidatingAdmissionPolicy"];
 
 impl Report {
-    /// Builds the report of a test. `skipped` is what could not even be read.
+    /// Builds the report of a test. `skipped` lists the inputs that could not be loaded.
     #[must_use]
     pub fn new(outcome: &Outcome, skipped: &[Skipped], repository: &Repository) -> Self {
         let mut report =
@@ -134,7 +134,7 @@ fn describe_target(model: &Model) -> String {
     }
 }
 
-/// Returns the finding that a workload does not work at all.
+/// Returns the finding, if any, that a workload does not work at all.
 fn fatal_finding(target: &TargetOutcome, index: usize) -> Option<&Finding> {
     let has_no_endpoints =
         target.model.workloads[index].entry.as_ref().is_some_and(|entry| entry.container_port.is_none());
@@ -154,7 +154,7 @@ fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
         let reason = match &behavior.start_failure {
             Some(failure @ StartFailure::NotReady(obstacle)) if failure.is_lab_limit(workload) => {
                 format!(
-                    "the four test nodes have no place for its pods: {}",
+                    "the four test nodes cannot schedule its pods: {}",
                     obstacle.diagnosis.first().unwrap_or(&obstacle.state)
                 )
             }
@@ -167,7 +167,7 @@ fn unfinished(target: &TargetOutcome) -> Vec<Skipped> {
     skipped.collect()
 }
 
-/// Returns sentences on the objects other than workloads that were not tested.
+/// Describes the objects other than workloads that were not tested.
 fn without_effect(target: &TargetOutcome) -> Vec<String> {
     let model = &target.model;
     let reported: BTreeSet<&str> = target
@@ -210,7 +210,7 @@ fn workload_report(target: &TargetOutcome, index: usize) -> Option<WorkloadRepor
             && !matches!(finding.status, Status::Ignored(_))
     });
     let bad: BTreeSet<Check> = errors.flat_map(|finding| finding.checks.iter().copied()).collect();
-    // A workload that no request can reach loses none, which is not worth showing.
+    // Omit the rows of an unreachable workload: it loses no requests, which would be misleading.
     let observations = target.behaviors[index].observations.iter().filter(|_| failure.is_none());
     let rows: Vec<Row> =
         observations.map(|(check, observation)| row(*check, observation, bad.contains(check))).collect();
@@ -244,7 +244,7 @@ fn row(check: Check, observation: &Observation, is_bad: bool) -> Row {
         _ if check == Check::Autoscaler && observation.shrunk > 0 => {
             format!("{} were removed", summary::count(observation.shrunk, "pod"))
         }
-        _ if observation.eviction_refused => "a budget holds up the drain".to_owned(),
+        _ if observation.eviction_refused => "a budget blocks the drain".to_owned(),
         (Some(obstacle), _) => format!("it does not finish: {}", obstacle.state),
         (None, Some(cause)) => describe_breaker(cause.breaker).to_owned(),
         (None, None) if observation.deadline_exceeded => "the rollout exceeds its progress deadline".to_owned(),

@@ -10,12 +10,12 @@ use crate::finding::Finding;
 use crate::model::Model;
 use crate::target::Document;
 
-/// The expression behind each substituted value of a document, by the name of its field and the value.
+/// The original expression of each substituted value in a document, keyed by field name and value.
 #[derive(Debug, Default)]
 pub struct Expressions(BTreeMap<[String; 2], Value>);
 
 impl Expressions {
-    /// Returns the expressions of the workload from which the changes of a finding copy their values.
+    /// Returns the expressions of the finding's workload, which is where the finding's changes copy their values from.
     pub fn of_finding(model: &Model, finding: &Finding) -> Self {
         finding
             .workload
@@ -29,7 +29,8 @@ impl Expressions {
             for field in ["spec", "metadata"] {
                 expressions.collect(field, &document.json[field], &symbolic[field]);
             }
-            // The selector decides where a label has the same value as another field of that name.
+            // Collect the selector last, so that it wins if another field has the same name and value as one of its
+            // labels.
             expressions.collect("", &document.json["spec"]["selector"], &symbolic["spec"]["selector"]);
         }
         expressions
@@ -66,7 +67,7 @@ impl Expressions {
                 fields.iter().map(|(name, value)| (name.clone(), self.restore_value(name, value))).collect()
             }
             Value::Array(items) => items.iter().map(|item| self.restore_value(field, item)).collect(),
-            // The numbers of a fix are its own, except for a port.
+            // A fix chooses its own numbers; only ports are copied.
             Value::Number(_) if field != "port" => value.clone(),
             _ => self.0.get(&[field.to_owned(), value.to_string()]).unwrap_or(value).clone(),
         }

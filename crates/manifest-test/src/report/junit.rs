@@ -28,7 +28,7 @@ pub fn junit(report: &Report) -> String {
                 own.iter().copied().filter(|finding| finding.checks.contains(&row.check)).collect();
             suite.add_test_case(of_findings(&class, row.title, &findings));
         }
-        // What the manifests alone show belongs to no check.
+        // Findings from static analysis belong to no check.
         let others: Vec<&FindingReport> = own
             .iter()
             .copied()
@@ -59,7 +59,7 @@ pub fn junit(report: &Report) -> String {
     to_xml(suite)
 }
 
-/// Returns a test case that fails if one of the findings does. Advice goes to its output.
+/// Returns a test case that fails if any of the findings fails the test. Advice goes to `system-out`.
 fn of_findings(class: &str, name: &str, findings: &[&FindingReport]) -> TestCase {
     let describe = |finding: &&FindingReport| {
         format!("{}  {} [{}]\n{}\n", finding.label(), finding.headline(), finding.rule, explanation(finding).join("\n"))

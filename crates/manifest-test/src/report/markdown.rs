@@ -3,7 +3,7 @@
 use super::text::{evidence, footnotes, notes};
 use super::{FindingReport, FindingStatus, Report, Verdict, WorkloadReport};
 
-/// Returns the report as Markdown, in which text from manifests has no meaning.
+/// Returns the report as Markdown, with all text from manifests escaped.
 #[must_use]
 pub fn markdown(report: &Report) -> String {
     let mark = match report.verdict {

@@ -1,4 +1,4 @@
-//! The result of a test. `build` puts it into words once, as a [`Report`], and each format only lays those words out.
+//! The result of a test. `build` writes all text once, into a [`Report`]; each output format only lays that text out.
 
 mod build;
 mod expressions;
@@ -28,15 +28,15 @@ use crate::finding::Severity;
 use crate::observation::{Cause, Evidence};
 use crate::rule::Rule;
 
-/// The result of a test. Its JSON form is a public format, in which some keys are older than their Rust names.
+/// The result of a test. The JSON form is a stable public format, so some keys differ from the Rust field names.
 ///
-/// Every string in it is free of control characters, except for the line breaks of YAML.
+/// No string in a report contains control characters, except for line breaks in YAML.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// The result as a whole.
+    /// The overall result.
     pub verdict: Verdict,
-    /// The result in a sentence.
+    /// A one-sentence summary.
     pub sentence: String,
     /// The targets that have objects.
     pub targets: Vec<TargetReport>,
@@ -51,24 +51,24 @@ pub struct Report {
     pub untested: Vec<String>,
     /// The real programs that ran.
     pub programs: Vec<String>,
-    /// What was assumed.
+    /// The assumptions of the test.
     pub assumed: Vec<String>,
     /// What went wrong in the lab.
     #[serde(rename = "doubts")]
     pub warnings: Vec<String>,
-    /// The findings with a fix, in the form of earlier releases.
+    /// The findings with a fix, in the format of earlier releases.
     #[serde(rename = "mends")]
     pub fixes: Vec<FixSummary>,
-    /// The notes and decisions, in the form of earlier releases.
+    /// The notes and decisions, in the format of earlier releases.
     #[serde(rename = "keeps")]
     pub notes: Vec<NoteSummary>,
-    /// The location and the message of each rejected file or object, in the form of earlier releases.
+    /// The location and message of each rejected file or object, in the format of earlier releases.
     pub refused: Vec<[String; 2]>,
     /// How long the test took.
     pub seconds: f64,
 }
 
-/// The result as a whole.
+/// The overall result of a test.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Verdict {
@@ -85,9 +85,9 @@ pub enum Verdict {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct TargetReport {
-    /// Its name.
+    /// The name of the target.
     pub name: String,
-    /// What it is, and how many objects it has.
+    /// The kind of target and its number of objects.
     pub about: String,
 }
 
@@ -95,17 +95,17 @@ pub struct TargetReport {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct WorkloadReport {
-    /// Its title, which is unique in its target.
+    /// The title of the workload, unique within its target.
     pub title: String,
-    /// The name of its target.
+    /// The name of the workload's target.
     pub target: String,
-    /// What it is: `3 pods behind service web`.
+    /// A short description, such as `3 pods behind service web`.
     pub about: String,
-    /// Where it is defined.
+    /// The location of the definition.
     pub at: String,
     /// What happened in each check.
     pub rows: Vec<Row>,
-    /// Why it does not work at all.
+    /// Why the workload does not work at all.
     #[serde(rename = "unsettled")]
     pub failure: Option<String>,
 }
@@ -121,11 +121,11 @@ pub struct Row {
     pub title: &'static str,
     /// The number of requests.
     pub requests: usize,
-    /// The number of failed ones.
+    /// The number of failed requests.
     pub lost: usize,
     /// What went wrong; empty if nothing did.
     pub why: String,
-    /// Whether an error that the project file does not ignore showed in it.
+    /// Whether the check exposed an error that the project file does not ignore.
     pub is_bad: bool,
     /// Where the check is in the runs.
     pub evidence: Evidence,
@@ -137,17 +137,17 @@ pub struct Row {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FindingReport {
-    /// Its rule.
+    /// The rule that produced the finding.
     pub rule: Rule,
-    /// How much it matters.
+    /// How serious the finding is.
     pub severity: Severity,
-    /// Whether the user has accepted it.
+    /// Whether the user has accepted the finding.
     pub status: FindingStatus,
-    /// The reason for which the project file ignores it.
+    /// The reason that the project file gives for ignoring the finding.
     pub reason: Option<String>,
-    /// The name of its target.
+    /// The name of the target.
     pub target: String,
-    /// The title of its workload.
+    /// The title of the workload.
     pub workload: Option<String>,
     /// The object or container at the line.
     pub object: String,
@@ -159,15 +159,15 @@ pub struct FindingReport {
     pub message: String,
     /// Further lines, such as a diagnosis or the output of Helm.
     pub details: Vec<String>,
-    /// The checks that showed it.
+    /// The checks that exposed the problem.
     pub checks: Vec<Check>,
-    /// What it rests on.
+    /// What the finding is based on: the manifests, the user's program or an assumption.
     pub basis: String,
     /// The verified fix.
     pub fix: Option<FixReport>,
-    /// The choice that the user has to make, or what became of a fix that could not be verified.
+    /// The choice that the user has to make, or the result of a fix that could not be verified.
     pub decision: Option<DecisionReport>,
-    /// Its line in a baseline.
+    /// The finding's line in a baseline.
     pub id: String,
 }
 
@@ -175,11 +175,11 @@ pub struct FindingReport {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum FindingStatus {
-    /// Not yet.
+    /// The finding is not accepted.
     New,
-    /// The baseline has it.
+    /// The finding is in the baseline.
     Known,
-    /// The project file ignores it.
+    /// The project file ignores the finding.
     Ignored,
 }
 
@@ -191,7 +191,7 @@ pub struct FixReport {
     pub yaml: String,
     /// What the second run showed: `rollout 23 → 0`.
     pub verified: String,
-    /// What the fix costs.
+    /// The downside of the fix.
     pub trade_off: Option<String>,
 }
 
@@ -213,13 +213,13 @@ pub struct SkippedReport {
     pub file: String,
     /// The line.
     pub line: u64,
-    /// What it is.
+    /// The name of what was skipped.
     pub what: String,
     /// Why it was not tested.
     pub reason: String,
 }
 
-/// A finding with a fix, in the form of earlier releases.
+/// A finding with a fix, in the format of earlier releases.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FixSummary {
@@ -241,11 +241,11 @@ pub struct FixSummary {
     pub tried: String,
     /// Whether the fix is verified.
     pub is_proven: bool,
-    /// The symptom in all repeated checks together, before and after.
+    /// The total of the symptom over all repeated checks, before and after the fix.
     pub sums: [usize; 2],
 }
 
-/// A note or a decision, in the form of earlier releases.
+/// A note or a decision, in the format of earlier releases.
 #[derive(Debug, Clone, Serialize)]
 pub struct NoteSummary {
     /// The title of the workload.
@@ -265,7 +265,7 @@ impl Report {
 }
 
 impl Verdict {
-    /// Returns the word with which a summary begins.
+    /// Returns the label at the start of the summary line.
     #[must_use]
     pub const fn label(self) -> &'static str {
         match self {
@@ -277,13 +277,13 @@ impl Verdict {
 }
 
 impl FindingReport {
-    /// Whether it fails the test.
+    /// Whether the finding fails the test.
     #[must_use]
     pub fn fails(&self) -> bool {
         self.severity == Severity::Error && self.status == FindingStatus::New
     }
 
-    /// Whether it is an error or advice that the user has not accepted.
+    /// Whether the finding is an error or advice that the user has not accepted.
     #[must_use]
     pub fn is_open(&self) -> bool {
         self.severity != Severity::Note && self.status == FindingStatus::New

@@ -11,7 +11,7 @@ use crate::target::Target;
 
 /// The fields that identify an item of a list in a strategic merge patch, in order of precedence.
 const MERGE_KEYS: [&str; 2] = ["port", "name"];
-/// The fields that come first in a mapping, as people write them.
+/// The fields that conventionally come first in a mapping.
 const LEADING_FIELDS: [&str; 5] = ["apiVersion", "kind", "metadata", "name", "port"];
 
 /// Returns changes as YAML documents. Each patch begins with a comment that names its object.
@@ -40,7 +40,7 @@ pub fn yaml(target: &Target, changes: &[Change]) -> String {
     patches.chain(documents).collect::<Vec<_>>().join("---\n")
 }
 
-/// Puts a value into a patch. Each list item on the way gets the key by which it is merged.
+/// Inserts a value into a patch, adding the merge key to each list item along the pointer.
 fn insert(patch: &mut Value, original: &Value, pointer: &str, value: Value) {
     let Some(rest) = pointer.strip_prefix('/') else { return *patch = value };
     let (part, rest) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
@@ -82,7 +82,7 @@ fn block(value: &Value, indentation: usize) -> String {
     fields.into_iter().map(line).collect()
 }
 
-/// Returns a change as one line of YAML, from the first field on that the document lacks.
+/// Returns a change as one line of YAML, starting at the first field that the document lacks.
 pub fn one_line(target: &Target, change: &Change) -> String {
     let (document, pointer, value) = match change {
         Change::Add(object) => return scalar(object),

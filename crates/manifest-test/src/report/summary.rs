@@ -3,7 +3,7 @@
 use super::{FindingStatus, Report, Verdict};
 use crate::finding::Severity;
 
-/// Returns the verdict on an otherwise complete report, and its sentence.
+/// Returns the verdict and the summary sentence for an otherwise complete report.
 pub fn judge(report: &Report) -> (Verdict, String) {
     let errors = || report.findings.iter().filter(|finding| finding.fails());
     let advice =

@@ -1,4 +1,4 @@
-//! Every format of one report, and the baseline.
+//! Tests of the output formats and the baseline.
 
 use squall_referee::evidence::Breaker;
 
@@ -16,7 +16,8 @@ use crate::rules;
 const NO_HOOK: [&str; 2] = ["lifecycle: {preStop: {sleep: {seconds: 5}}}", "tty: false"];
 const HOSTILE: &str = r#"{apiVersion: argoproj.io/v1alpha1, kind: Rollout, metadata: {name: "a\e[31m\n::error::<b>"}}"#;
 
-/// Returns the outcome of a rollout in which each workload lost requests for one cause, and every fix left `after` of them.
+/// Returns the outcome of a rollout in which each workload lost requests for one cause, and still lost `after` requests
+/// with the fixes.
 fn outcome(text: &str, breaker: Breaker, after: usize) -> Outcome {
     let model = Model::new(target(text), &Context::default());
     let behaviors: Vec<Behavior> =

@@ -5,7 +5,7 @@ use crate::finding::Severity;
 
 /// With more workloads than this, each gets one line instead of a table.
 const MAX_TABLES: usize = 3;
-/// The number of checks on that line.
+/// The maximum number of checks on a workload's line.
 const MAX_CHECKS_ON_LINE: usize = 4;
 
 /// Returns the report as plain text.
@@ -37,7 +37,7 @@ pub fn text(report: &Report) -> String {
     lines.join("\n") + "\n"
 }
 
-/// Returns what applies to the whole test, each with its label.
+/// Returns the remarks that apply to the whole test, each with its label.
 pub fn footnotes(report: &Report) -> impl Iterator<Item = (&'static str, &String)> {
     let lists = [
         ("NOT TESTED", &report.untested),
@@ -84,7 +84,7 @@ pub fn explanation(finding: &FindingReport) -> Vec<String> {
     lines
 }
 
-/// Returns where a finding about a workload was seen, and what it rests on.
+/// Returns the checks that exposed a workload's finding, and the basis of the finding.
 pub fn evidence(finding: &FindingReport) -> Option<String> {
     let checks: Vec<&str> = finding.checks.iter().map(|check| check.name()).collect();
     let seen = if checks.is_empty() { String::new() } else { format!("seen in: {}; ", checks.join(", ")) };

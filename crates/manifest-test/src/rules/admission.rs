@@ -15,7 +15,8 @@ pub fn webhook(case: &Case<'_>) -> Option<Finding> {
     let name = text(&webhook.json, "/name");
     let pointer = format!("/webhooks/{}/failurePolicy", webhook.index);
     let document = case.model.document(webhook.document);
-    // A validating webhook enforces a policy, and an explicit `Fail` was chosen. Only an inherited default is a mistake.
+    // A validating webhook enforces a policy, and an explicit `Fail` is deliberate. Only an inherited default is a
+    // mistake.
     let is_deliberate = document.kind() == "ValidatingWebhookConfiguration" || !document.text(&pointer).is_empty();
     let message = format!("no pod of {} can be created while the webhook {name} is down", case.workload.title);
     let text = "failurePolicy: Ignore keeps rollouts going, but admits pods unchecked and unchanged whenever the webhook is \

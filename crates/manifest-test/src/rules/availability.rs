@@ -45,7 +45,7 @@ pub fn replicas(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// What a second pod costs.
+/// The downside of a second pod.
 const SECOND_POD_TRADE_OFF: &str = "two pods serve side by side; if the app cannot do that, state `singleton: true`";
 
 /// Returns the changes that give a workload a second pod, or why that may not be safe.
@@ -95,7 +95,7 @@ pub fn spread(case: &Case<'_>) -> Option<Finding> {
             && constraints.all(|constraint| constraint.topology_key != key_of(*check))
     });
     let place = if *checks.first()? == Check::Zone { "in one zone" } else { "on one node" };
-    // The scheduler spreads pods by default. Without an affinity that outweighs this, they were together by chance.
+    // The scheduler spreads pods by default. Unless an affinity outweighs that, the pods were co-located by chance.
     let is_attracted = pod.affinity.as_ref().is_some_and(|affinity| {
         let prefers_nodes = affinity
             .node_affinity

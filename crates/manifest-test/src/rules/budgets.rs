@@ -64,7 +64,7 @@ pub fn missing(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Returns a free name, and the namespace only if the workload fixes its own.
+/// Returns the metadata of a new budget: an unused name, and a namespace only if the workload hard-codes one.
 fn metadata(case: &Case<'_>) -> Value {
     let object = &case.workload.object;
     let target = &case.model.target;
@@ -114,7 +114,7 @@ pub fn blocking(case: &Case<'_>) -> Option<Finding> {
     ))
 }
 
-/// Kubernetes refuses to evict a pod that several budgets cover.
+/// Kubernetes does not evict a pod that several budgets cover.
 pub fn overlapping(case: &Case<'_>) -> Option<Finding> {
     let [first, second, ..] = case.workload.budgets.as_slice() else { return None };
     let [first, second] = [first, second].map(|index| &case.model.budgets[*index].object);

@@ -1,7 +1,7 @@
 //! Derives findings from the model and the observations. Every function here is pure.
 //!
-//! A rule proposes a fix only if the change keeps everything that the manifest did, and is safe on any cluster. Otherwise it
-//! describes the decision that the user has to make. The modules group the rules by what they are about.
+//! A rule proposes a fix only if the change preserves everything that the manifest did, and is safe on any cluster.
+//! Otherwise the rule describes the decision that the user has to make. The modules group the rules by topic.
 
 mod admission;
 mod availability;
@@ -30,7 +30,7 @@ use crate::rule::Rule;
 /// The JSON pointer of the pod specification in a workload.
 const POD: &str = "/spec/template/spec";
 
-/// The rules that find at most one thing in a workload, in the order of the report.
+/// The rules that produce at most one finding per workload, in report order.
 const RULES: &[fn(&Case<'_>) -> Option<Finding>] = &[
     unexplained::never_works,
     services::selector,
@@ -93,7 +93,7 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// Returns those of some checks that show a symptom; `None` if none does.
+    /// Returns the subset of `checks` that show a symptom; `None` if it is empty.
     fn showing(&self, symptom: Symptom, checks: &[Check]) -> Option<Vec<Check>> {
         let shows = |check: &Check| self.behavior.observations.get(check).is_some_and(|seen| symptom.measure(seen) > 0);
         Some(checks.iter().copied().filter(shows).collect::<Vec<_>>()).filter(|checks| !checks.is_empty())
@@ -140,7 +140,7 @@ impl Case<'_> {
         Change::Set { document: self.workload.object.document, pointer: pointer.to_owned(), value: value.into() }
     }
 
-    /// Whether its pods are interchangeable and serve users.
+    /// Whether the workload's pods are interchangeable and serve users.
     fn is_server(&self) -> bool {
         self.workload.role == Role::Server
     }
@@ -154,12 +154,12 @@ impl Case<'_> {
         self.workload.program().is_some()
     }
 
-    /// Whether the user's Kubernetes has at least a minor version.
+    /// Whether the user's Kubernetes version is at least 1.`minor`.
     fn has_kubernetes(&self, minor: u32) -> bool {
         self.model.kubernetes_minor.is_none_or(|own| own >= minor)
     }
 
-    /// Whether one of its volumes can be mounted on only one node, as far as the manifests say.
+    /// Whether one of the workload's volumes may be mountable on only one node, as far as the manifests show.
     fn has_exclusive_volume(&self) -> bool {
         self.workload.has_inline_disk()
             || self.workload.claims().any(|claim| self.model.is_claim_shareable(self.workload, claim) != Some(true))

@@ -35,7 +35,7 @@ pub fn readiness(case: &Case<'_>) -> Option<Finding> {
 pub fn startup(case: &Case<'_>) -> Option<Finding> {
     let container = case.workload.container();
     let liveness = container.liveness_probe.as_deref().filter(|_| container.startup_probe.is_none())?;
-    // The slow start is our own idea, and is worth mentioning only where users would wait for the rollout.
+    // The slow start is only Squall's assumption, so report it only if users would wait for the rollout.
     let checks = case.showing(Symptom::Restarts, &[Check::SlowStart]).filter(|_| case.workload.entry.is_some())?;
     let mut probe = case.written(&case.in_container("/livenessProbe"))?.as_object()?.clone();
     probe.remove("initialDelaySeconds");

@@ -1,4 +1,4 @@
-//! What holds for every fix of every rule, on generated workloads.
+//! Property tests for the fixes of every rule, on generated workloads.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -122,7 +122,7 @@ const CHOICES: [&[&str]; 18] = [
     ],
 ];
 
-/// The rules that can propose a fix, each with the endings of the fields whose values it may change.
+/// The rules that can propose a fix, each with the pointer suffixes of the fields that it may change.
 const EDITS: [(Rule, &[&str]); 13] = [
     (Rule::Selector, &["/selector/app"]),
     (Rule::TargetPort, &["/targetPort"]),

@@ -62,7 +62,7 @@ pub fn strategy(case: &Case<'_>) -> Option<Finding> {
     })
 }
 
-/// A new pod that must be ready before the old one goes cannot get the old one's volume on another node.
+/// If the new pod must be ready before the old pod is removed, it cannot attach the old pod's volume on another node.
 pub fn shared_disk(case: &Case<'_>) -> Option<Finding> {
     let workload = case.workload;
     let has_pod_affinity = workload.pod().affinity.as_ref().is_some_and(|affinity| affinity.pod_affinity.is_some());
@@ -113,8 +113,8 @@ pub fn min_ready(case: &Case<'_>) -> Option<Finding> {
     let checks = case.showing(symptom, &[Check::Crash]).filter(|_| is_short)?;
     let pointer = "/spec/minReadySeconds";
     let message = "a version that crashes a few seconds after it is ready replaces the pods that work";
-    // Any positive value catches some crashes, and so does a slow readiness probe. That ours comes after eight seconds is no
-    // reason to fail.
+    // Any positive value catches some crashes, and so does a slow readiness probe. The simulated crash after eight
+    // seconds is an arbitrary choice, so it is then not an error.
     let probe = workload.container().readiness_probe.as_deref();
     let delay = probe.map_or(0, |probe| probe.initial_delay_seconds.saturating_add(probe.period_seconds));
     let has_some_delay = workload.min_ready_seconds > 0 || delay > QUICK_PROBE_SECONDS;

@@ -9,7 +9,7 @@ use crate::finding::{Finding, Symptom};
 use crate::model::{Service, Workload, is_operational_port, probe_port, probes};
 use crate::rule::Rule;
 
-/// The endings of names that only say the kind of an object.
+/// The name suffixes that only indicate the kind of an object.
 const KIND_SUFFIXES: [&str; 4] = ["-deploy", "-deployment", "-service", "-svc"];
 
 /// A Service selects no pod, although its name shows that it is meant for a workload that has no other Service.
@@ -50,7 +50,8 @@ pub fn selector(case: &Case<'_>) -> Option<Finding> {
     }
 }
 
-/// Returns by how many typos the values of a selector differ from a workload's labels; `None` if a label is missing.
+/// Returns the total edit distance between the values of a selector and a workload's labels; `None` if a label is
+/// missing.
 fn edit_distance(service: &Service, workload: &Workload) -> Option<usize> {
     let digits = |text: &str| text.chars().filter(char::is_ascii_digit).collect::<String>();
     let distances = service.spec.selector.iter().map(|(key, value)| {

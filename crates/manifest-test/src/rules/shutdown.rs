@@ -39,7 +39,7 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
         PreStop::Opaque { .. } => return None,
     };
     let mut checks = case.showing(EARLY_END, &CHECKS)?;
-    // Nothing takes over from a singleton whose node goes.
+    // Nothing takes over from a singleton whose node is drained or fails.
     checks.retain(|check| case.is_server() || !matches!(check, Check::Drain | Check::NodeDies));
     if checks.is_empty() || current.as_secs() >= ENDPOINT_PROPAGATION_SECONDS.into() {
         return None;
@@ -55,7 +55,8 @@ pub fn pre_stop(case: &Case<'_>) -> Option<Finding> {
         Ok(change) => change,
         Err(decision) => return Some(finding.with_decision(decision, Vec::new())),
     };
-    // The hook counts against the grace period. Where the user chose that period, the app keeps all of it.
+    // The hook counts against the grace period. If the user set that period, extend it so that the app keeps its full
+    // shutdown time.
     let grace = format!("{POD}/terminationGracePeriodSeconds");
     let added = i64::from(ENDPOINT_PROPAGATION_SECONDS).saturating_sub_unsigned(current.as_secs());
     let longer = case.written(&grace).map(|_| case.set(&grace, workload.grace_seconds().saturating_add(added)));

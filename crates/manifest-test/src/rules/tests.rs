@@ -1,4 +1,4 @@
-//! One mistake at a time: which rule reports it, how severely, and with which remedy.
+//! Tests one mistake at a time: which rule reports it, with which severity and remedy.
 
 use super::*;
 use crate::finding::{Remedy, Severity};
@@ -27,7 +27,7 @@ const CLAIM: &str = "{apiVersion: v1, kind: PersistentVolumeClaim, metadata: {na
 const VOLUME: [&str; 2] =
     [POD_FIELD, "volumes: [{name: a, persistentVolumeClaim: {claimName: data}}]\n      containers:"];
 
-/// Returns the findings that a rule explains, if everything goes as badly as it can.
+/// Returns the findings with a specific cause, given the worst possible behavior.
 fn findings(model: &Model) -> Vec<Finding> {
     let mut findings = find(model, &worst_behaviors(model));
     findings.retain(|finding| finding.severity != Severity::Note && finding.rule != Rule::LostRequests);
@@ -155,7 +155,7 @@ fn working_manifests_have_no_finding() {
             ["targetPort: 8080", "targetPort: 3000"],
             ["image: shop/web:1", "image: shop/web:1\n        args: [--listen=:3000]"],
         ],
-        // A budget with expressions is a budget.
+        // A budget that selects with `matchExpressions` counts too.
         &[[
             "1, selector: {matchLabels: {app: web}}",
             "1, selector: {matchExpressions: [{key: app, operator: In, values: [web]}]}",

@@ -1,4 +1,4 @@
-//! Notes on what no change to the manifests prevents, and on workloads that have no users.
+//! Notes on problems that no manifest change prevents, and on workloads that have no users.
 
 use squall_lab::scenario::Rolled;
 use squall_referee::evidence::Breaker;
@@ -9,7 +9,7 @@ use crate::finding::{Finding, Severity, Symptom};
 use crate::model::{Role, Singleton};
 use crate::rule::Rule;
 
-/// Returns the notes on a workload. Their messages do not name it, so that reports can group them.
+/// Returns the notes on a workload. The messages omit the workload's name, so that reports can group them.
 pub fn notes(case: &Case<'_>) -> Vec<Finding> {
     if case.behavior.observations.is_empty() {
         return Vec::new();

@@ -1,4 +1,4 @@
-//! Failures for which no rule knows a change. They are reported with what was seen.
+//! Failures that no rule has a fix for. They are reported with what was observed.
 
 use squall_referee::evidence::{Blocker, Breaker, Obstacle};
 
@@ -8,7 +8,7 @@ use crate::finding::Finding;
 use crate::observation::{StartFailure, describe_breaker};
 use crate::rule::Rule;
 
-/// The number of lines of a diagnosis.
+/// The maximum number of diagnosis lines in a finding.
 const MAX_DIAGNOSIS: usize = 3;
 
 /// The pods of a workload never become ready, or its real program never responds.
@@ -60,7 +60,7 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
     let observations = case.behavior.observations.iter();
     let open = observations.filter(|(check, _)| case.is_server() && check.is_routine() && !is_explained(check));
     let found = open.filter_map(|(check, observation)| {
-        // A simulated app with the right hooks and probes loses single requests only when this machine is late.
+        // A simulated app with the right hooks and probes loses isolated requests only when this machine is overloaded.
         let counts = |breaker| breaker == Breaker::Gap || (case.is_real() && breaker != Breaker::Fault);
         let cause = observation
             .causes
@@ -69,7 +69,7 @@ pub fn lost_requests(case: &Case<'_>, findings: &[Finding]) -> Vec<Finding> {
             .filter(|_| case.is_real() || observation.stall.is_none())?;
         let message = format!("{} requests fail in the check {check}: {}", cause.lost, describe_breaker(cause.breaker));
         let finding = case.finding(Rule::LostRequests, "", message, vec![*check]);
-        // With peers, the loss may be theirs.
+        // If the workload has peers, they may have caused the loss.
         Some(
             finding.advice_if(case.workload.has_peers).caused_by(format!("{check}/{:?}", cause.breaker).to_lowercase()),
         )

@@ -18,19 +18,19 @@ const MAX_RENDERED: usize = 1_000;
 /// The number of Helm and kustomize processes that run at the same time.
 const CONCURRENT_PROGRAMS: usize = 4;
 
-/// What is known before any program runs.
+/// What is known before Helm or kustomize runs.
 struct Inventory {
     charts: Vec<Entry>,
     overlays: Vec<kustomize::Overlay>,
     plain: plain::Manifests,
 }
 
-/// Finds, renders and groups the manifests of a request. Dropping the future kills the programs that it started.
+/// Finds, renders and groups the manifests of a request. Dropping the future kills the processes that it started.
 ///
 /// # Errors
 ///
-/// Fails on wrong usage, such as a path that does not exist, and when a limit is exceeded. What is wrong with a manifest
-/// is in [`Target::errors`].
+/// Fails on a usage error, such as a path that does not exist, and when a limit is exceeded. Errors in a manifest are
+/// reported in [`Target::errors`] instead.
 pub async fn discover(request: &Request) -> anyhow::Result<Discovery> {
     ensure!(
         !request.paths.is_empty(),

@@ -9,6 +9,6 @@ pub struct Entry {
     pub path: PathBuf,
     /// The absolute path without symbolic links, which identifies the entry.
     pub real: PathBuf,
-    /// Whether the user named it, as opposed to a directory above it.
+    /// Whether the user named this path directly, as opposed to a directory above it.
     pub is_named: bool,
 }

@@ -1,4 +1,4 @@
-//! What a walk leaves out: what `.gitignore` files and the user's patterns match.
+//! The paths that a walk skips: those matched by `.gitignore` files and by the user's exclude patterns.
 
 use std::path::Path;
 use std::rc::Rc;
@@ -34,7 +34,7 @@ pub fn ignores_above(directory: &Path) -> Vec<Rc<Gitignore>> {
     ignores
 }
 
-/// The user's patterns. One with a slash is relative to the working directory or to the named directory.
+/// The user's exclude patterns. A pattern with a slash is relative to the working directory or to the named directory.
 pub struct Exclusions(Vec<Gitignore>);
 
 impl Exclusions {

@@ -9,12 +9,12 @@ use tokio::process::Command;
 
 use crate::target::{Skipped, Target};
 
-/// The time that a program has for one chart or kustomization.
+/// The timeout for rendering one chart or kustomization.
 const TIMEOUT: Duration = Duration::from_secs(120);
 /// The maximum size of a program's output.
 const MAX_OUTPUT_BYTES: usize = 64 << 20;
 
-/// What became of a chart or a kustomization.
+/// The result of rendering a chart or a kustomization.
 pub enum Rendered {
     /// It was rendered, or has an error of its own.
     Target(Target),
@@ -26,7 +26,7 @@ pub enum Rendered {
     Nothing,
 }
 
-/// How a program ended.
+/// The result of running a program.
 pub enum Outcome {
     /// It succeeded, with this standard output.
     Succeeded(String),
@@ -34,11 +34,11 @@ pub enum Outcome {
     Failed(String),
     /// It is not on the `PATH`.
     NotInstalled,
-    /// It did not get to a result, for this reason.
+    /// The program produced no result, for the given reason.
     Aborted(String),
 }
 
-/// Runs a program to its end. Dropping the future kills it.
+/// Runs a program to completion. Dropping the future kills the program.
 pub async fn run(mut command: Command) -> Outcome {
     let program = command.as_std().get_program().to_string_lossy().into_owned();
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true);
@@ -54,7 +54,7 @@ pub async fn run(mut command: Command) -> Outcome {
         Ok(Ok((_, errors, status))) if status.code().is_some() && !errors.trim().is_empty() => {
             Outcome::Failed(errors.trim().to_owned())
         }
-        Ok(Ok((_, _, status))) => Outcome::Aborted(format!("{program} ended with {status}")),
+        Ok(Ok((_, _, status))) => Outcome::Aborted(format!("{program} exited with {status}")),
         Ok(Err(error)) => Outcome::Aborted(format!("reading the output of {program}: {error}")),
         Err(_) => Outcome::Aborted(format!("{program} did not finish within {} seconds", TIMEOUT.as_secs())),
     }

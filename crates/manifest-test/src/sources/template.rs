@@ -6,7 +6,7 @@ use serde_json::Value;
 use squall_api::manifest;
 use squall_api::place::Place;
 
-/// Stands for the output of a directive while a template is being converted.
+/// A placeholder for the output of a directive during conversion.
 const OUTPUT: char = '\u{1}';
 /// The words that begin a directive without output.
 const CONTROL_WORDS: [&str; 6] = ["if", "else", "end", "range", "with", "define"];
@@ -20,7 +20,7 @@ pub struct Outline {
     pub kind: String,
     /// The object's name, with `x` for each computed part.
     pub name: String,
-    /// The object's position. It knows the lines of fields only if the template is close enough to YAML.
+    /// The object's position. Field lines are known only if the template is close enough to YAML.
     pub place: Place,
 }
 
@@ -70,7 +70,7 @@ pub fn top_level_value<'a>(line: &'a str, key: &str) -> Option<&'a str> {
     Some(value.trim_matches(['"', '\'']))
 }
 
-/// Returns a place whose fields are all on one line.
+/// Returns a position that maps every field to `line`.
 pub fn place_at(line: u64) -> Place {
     let text = "\n".repeat(usize::try_from(line.saturating_sub(1)).unwrap_or(0)) + "kind: Any";
     manifest::placed(&text).unwrap_or_default().pop().map(|(_, place)| place).unwrap_or_default()
@@ -115,7 +115,7 @@ mod tests {
             ("{{/* a\n}} b */}}\nkind: A\nlabels: {{- include \"a\" . | nindent 2 }}\n  a: b\nspec: {}\n", vec![6]),
             ("{% if a %}\nkind: A\nspec: {}\n{% endif %}\n", vec![3]),
             ("apiVersion: v1\nkind: A\na: b: {{ c }}\nspec: {}\n---\nkind: B\nspec: {}\n", vec![4, 7]),
-            // This one is too far from YAML, so its fields are on the line of its kind.
+            // This template is too far from YAML, so its fields map to the line of its `kind`.
             (&format!("apiVersion: v1\nkind: A\n{}spec: {{}}\n", "a: b: c\n".repeat(MAX_ATTEMPTS)), vec![2]),
             ("{{ include \"all\" . }} {{ unclosed", vec![]),
         ] {

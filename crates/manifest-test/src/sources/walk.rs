@@ -14,7 +14,7 @@ use super::request::Request;
 use super::{download, helm, kustomize, paths};
 use crate::target::Skipped;
 
-/// The maximum number of files and directories that are looked at.
+/// The maximum number of files and directories to visit.
 const MAX_ENTRIES: usize = 1_000_000;
 /// The maximum number of YAML and JSON files.
 const MAX_FILES: usize = 50_000;
@@ -124,7 +124,8 @@ impl Walker {
         let count_before = self.count();
         let skipped_before = self.found.skipped.len();
         let directories = self.walk_tree(start(Some(ignores_above(&root.real))), exclusions)?;
-        // A directory of generated manifests is often ignored by a pattern such as `build/*`. The user asked for it.
+        // A directory of generated manifests is often ignored by a pattern such as `build/*`. The user named it, so
+        // walk it again without the `.gitignore` files.
         if self.count() == count_before && !root.real.join(".git").exists() {
             for directory in &directories {
                 self.visited.remove(directory);

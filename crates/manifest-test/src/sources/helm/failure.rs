@@ -26,7 +26,7 @@ pub fn reason_to_skip(output: &str, chart: &str, options: &HelmOptions) -> Optio
     output.contains("library charts are not installable").then(|| LIBRARY.to_owned())
 }
 
-/// Whether a chart refuses to render until it is given values: by `required`, `fail` or its schema.
+/// Whether a chart failed to render because it needs values, through `required`, `fail` or its schema.
 pub fn asks_for_values(output: &str, options: &HelmOptions) -> bool {
     let has_values = !options.values.is_empty() || !options.set.is_empty();
     !has_values && (output.contains("execution error at") || output.contains("values don't meet the specifications"))

@@ -11,7 +11,8 @@ enum Phase {
     After { weight: i64 },
 }
 
-/// Removes the hooks that neither an installation nor an upgrade runs, and puts the others in their order.
+/// Removes the hooks that run in neither an installation nor an upgrade, and sorts the objects in the order that Helm
+/// applies them.
 pub fn arrange(documents: &mut Vec<Document>) {
     documents.retain(|document| phase(document).is_some());
     documents.sort_by_cached_key(phase);

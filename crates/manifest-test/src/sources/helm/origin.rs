@@ -17,7 +17,8 @@ const SOURCE_MARKER: &str = "---\n# Source: ";
 /// The templates of a chart. Each is read once.
 pub struct Origins {
     chart: PathBuf,
-    /// `Chart.yaml`, or the archive. It stands for templates that are not files, such as those of packaged subcharts.
+    /// `Chart.yaml`, or the archive. Used as the location of templates that are not files, such as those of packaged
+    /// subcharts.
     definition: PathBuf,
     templates: HashMap<String, Template>,
 }
@@ -26,11 +27,11 @@ struct Template {
     file: String,
     by_kind: HashMap<String, Candidates>,
     by_title: HashMap<String, Place>,
-    /// The place of objects whose kind the template does not spell out.
+    /// The position of objects whose kind is not literal in the template.
     fallback: Place,
 }
 
-/// The places of one kind in a template.
+/// The positions of the objects of one kind in a template.
 #[derive(Default)]
 struct Candidates {
     places: Vec<Place>,
@@ -104,7 +105,8 @@ impl Template {
         template
     }
 
-    /// Returns the place with the object's name, or else the next one of its kind. A loop uses its place repeatedly.
+    /// Returns the position that has the object's name, or else the next position of its kind. Positions are reused
+    /// cyclically, for templates with loops.
     fn place_of(&mut self, document: &Document) -> Place {
         let Some(candidates) = self.by_kind.get_mut(document.kind()) else { return self.fallback.clone() };
         let next = candidates.places.get(candidates.used % candidates.places.len().max(1));

@@ -5,11 +5,11 @@ use squall_api::manifest;
 
 use crate::target::Document;
 
-/// The release name of the second rendering. No chart contains it by itself.
+/// The release name of the second rendering, chosen not to occur in any chart.
 pub const MARKER: &str = "sqllrl";
 const EXPRESSION: &str = "{{ .Release.Name }}";
 
-/// Sets [`Document::symbolic`] from the output of a rendering as [`MARKER`].
+/// Sets [`Document::symbolic`] from the output of a rendering with the release name [`MARKER`].
 pub fn add_expressions(documents: &mut [Document], marked_output: &str) {
     let (marked, _) = manifest::placed_leniently(marked_output);
     if marked.len() != documents.len() {

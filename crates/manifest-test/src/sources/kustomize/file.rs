@@ -74,7 +74,7 @@ pub fn file_in(directory: &Path) -> Option<PathBuf> {
 }
 
 impl Kustomization {
-    /// Reads the kustomization in a directory. What cannot be read is left out: kustomize reports it.
+    /// Reads the kustomization in a directory. Unreadable inputs are skipped, because kustomize reports them.
     pub fn read(directory: &Path) -> Option<Self> {
         let file = file_in(directory)?;
         let mut this = Self { file: file.clone(), ..Self::default() };

@@ -20,7 +20,7 @@ struct Key<'a> {
     name: String,
 }
 
-/// A kustomization, with what those that include it do to its objects.
+/// A kustomization, with the prefix, suffix and namespace accumulated from the kustomizations that include it.
 struct Inclusion<'a> {
     kustomization: &'a Kustomization,
     prefix: String,
@@ -28,7 +28,7 @@ struct Inclusion<'a> {
     namespace: &'a str,
 }
 
-/// Gives each built object the file and place of its source, or else those of the kustomization file.
+/// Sets the file and position of each built object to those of its source, falling back to the kustomization file.
 pub fn assign(overlay: &Overlay, documents: &mut [Document]) {
     let Some(root) = overlay.graph.get(&overlay.real) else { return };
     let mut by_built_name = HashMap::new();

@@ -1,4 +1,4 @@
-//! Finds the strings of an object in which a placeholder is not valid, and says what each field expects.
+//! Finds the strings in an object where a literal placeholder would be invalid, and the type that each field expects.
 
 use serde_json::Value;
 

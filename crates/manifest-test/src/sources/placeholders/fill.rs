@@ -12,7 +12,7 @@ use crate::target::Document;
 /// The maximum number of variables that an assumption lists.
 const MAX_LISTED: usize = 12;
 
-/// The values that were used in place of those that the user did not give.
+/// The values that were assumed for variables that the user did not set.
 #[derive(Debug, Clone, Default)]
 pub struct Assumed {
     variables: BTreeMap<String, String>,

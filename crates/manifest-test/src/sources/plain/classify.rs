@@ -11,7 +11,7 @@ use crate::sources::workload::{self, items};
 use crate::sources::{kustomize, placeholders};
 use crate::target::Document;
 
-/// How the files that `squall test` writes begin.
+/// The first characters of the files that `squall test` writes.
 const OWN_OUTPUT: &str = "# Written by \"squall test";
 /// The API groups of files that configure tools. Groups that end in `.config.k8s.io` are of this kind too.
 const TOOL_GROUPS: [&str; 17] = [
@@ -45,7 +45,7 @@ pub enum Class {
     Other,
 }
 
-/// Returns whether a file is not a manifest, judging without parsing it.
+/// Returns whether a file is clearly not a manifest, without parsing it.
 pub fn is_obviously_other(text: &str) -> bool {
     text.starts_with(OWN_OUTPUT) || !text.contains("kind") && !text.contains("apiVersion")
 }
@@ -133,7 +133,7 @@ fn is_template(text: &str, objects: &[&Document], errors: &[SyntaxError]) -> boo
 }
 
 /// Returns whether objects are strategic merge patches. A workload that only lacks its selector is a broken manifest,
-/// unless the file's name or place says otherwise.
+/// unless the file's name or directory indicates a patch.
 fn is_patch(path: &Path, objects: &[&Document]) -> bool {
     let workloads: Vec<&Document> = objects.iter().copied().filter(|object| workload::is_workload(object)).collect();
     if objects.iter().any(|object| has_patch_directive(&object.json)) {
@@ -173,7 +173,7 @@ fn has_images(workload: &Document) -> bool {
     containers.unwrap_or_default().iter().any(|container| container.get("image").is_some())
 }
 
-/// Returns whether a workload says which pods are its own, or does not have to.
+/// Returns whether a workload has a selector or pod labels, or is of a kind that needs neither.
 fn has_selector(workload: &Document) -> bool {
     let has = |pointer: &str| workload.json.pointer(pointer).is_some();
     ["Pod", "Job", "CronJob"].contains(&workload.kind())

@@ -1,4 +1,4 @@
-//! Merges linked units into groups, nearest first, but never two that define the same object.
+//! Merges linked units into groups, nearest first. Two units that define the same object are never merged.
 
 use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
@@ -85,7 +85,7 @@ impl Groups<'_> {
         }
     }
 
-    /// Returns the unit that stands for a named directory: its own files, or else the only group below it.
+    /// Returns the unit that represents a named directory: the directory's own files, or else the only group below it.
     fn main_unit(&self, units: &[Unit], directory: &Path) -> Option<usize> {
         let directory = directory.strip_prefix(".").unwrap_or(directory);
         let is_below = |index: &usize| !units[*index].is_named && units[*index].path.starts_with(directory);

@@ -28,7 +28,7 @@ pub struct Link {
     pub user: usize,
     /// The index of the unit that it needs.
     pub provider: usize,
-    /// Whether the provider only has what many apps use, and does not make its users one app.
+    /// Whether the provider only has objects that many apps share. Such a link does not merge its users into one app.
     pub is_shared: bool,
 }
 
