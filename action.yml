@@ -1,15 +1,15 @@
-# Installs Squall in a workflow of GitHub Actions, and starts a cluster if asked to:
+# Installs Squall in a GitHub Actions workflow, and optionally starts a cluster:
 #   - uses: OWNER/squall@v0.1.0
 #     with: {cluster: --nodes 5}
 #   - run: kubectl apply -f deployment.yaml && squall chaos run my-scenario.yaml
 name: Squall
-description: Installs Squall, a crash lab for rollouts, and starts a cluster if asked to
+description: Installs Squall, a crash lab for rollouts, and optionally starts a cluster
 inputs:
   version:
-    description: The release to install; without it, the one that the action is of
+    description: The release to install; defaults to the version of the action
     default: ""
   cluster:
-    description: The flags of "squall cluster up" for a cluster that the next steps find by KUBECONFIG; "none" for no cluster
+    description: Flags for "squall cluster up", or "none" to start no cluster. Later steps find the cluster through KUBECONFIG
     default: none
 runs:
   using: composite
@@ -39,7 +39,7 @@ runs:
         FLAGS: ${{ inputs.cluster }}
         FOLDER: ${{ runner.temp }}/squall-cluster
       run: |
-        # The flags are words.
+        # FLAGS is unquoted so that it is split into arguments.
         # shellcheck disable=SC2086
         "$RUNNER_TEMP/squall-program/squall" cluster up --detach --dir "$FOLDER" $FLAGS
         echo "KUBECONFIG=$FOLDER/kubeconfig" >>"$GITHUB_ENV"

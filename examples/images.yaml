@@ -15,7 +15,7 @@ images:
   startTime: 50ms
   port: 8080
   answer: {status: 200, body: "This is v3 running in pod {pod}\n"}
-  # It answers the first four requests, then it fails.
+  # Serves the first four requests, then fails.
   failAfterRequests: 4
   failure: {status: 500, body: "Some internal error has occurred! This is pod {pod}\n"}
 - name: luksa/kubia:v4
@@ -23,10 +23,10 @@ images:
   startTime: 50ms
   port: 8080
   answer: {status: 200, body: "This is v4 running in pod {pod}\n"}
-# There are no others of it, so that a rollout to one does not end.
+# No other tags exist, so a rollout to any other tag gets stuck.
 - {name: "luksa/kubia:*", missing: true}
-# Well-known ones, of every tag.
-# Kubernetes' own documentation breaks a rollout with this one.
+# Well-known images, with any tag.
+# The Kubernetes documentation uses this tag to break a rollout.
 - {name: "nginx:1.161", missing: true}
 - {name: "nginx:*", pullTime: 300ms, startTime: 100ms, port: 80, answer: {status: 200, body: "<!DOCTYPE html><title>Welcome to nginx!</title>\n"}}
 - {name: "nginxinc/nginx-unprivileged:*", pullTime: 300ms, startTime: 100ms, port: 8080, answer: {status: 200, body: "<!DOCTYPE html><title>Welcome to nginx!</title>\n"}}

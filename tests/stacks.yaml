@@ -1,11 +1,11 @@
-# Stacks in the shape in which people publish them, each in a namespace of its own.
+# Application stacks modeled on published manifests, each in its own namespace.
 apiVersion: storage.k8s.io/v1
 kind: StorageClass
 metadata: {name: disks}
 provisioner: disk.csi.example.com
 volumeBindingMode: WaitForFirstConsumer
 ---
-# WordPress with MySQL: secrets, claims, and servers that get their numbers from their names.
+# WordPress with MySQL: secrets, claims, and servers that derive their IDs from their pod names.
 apiVersion: v1
 kind: Namespace
 metadata: {name: blog}
@@ -160,7 +160,7 @@ spec:
   - metadata: {name: data}
     spec: {storageClassName: disks, accessModes: [ReadWriteOnce], resources: {requests: {storage: 1Gi}}}
 ---
-# Kafka: three brokers that start together, each on a node of its own, with a budget.
+# Kafka: three brokers that start together, each on its own node, with a PodDisruptionBudget.
 apiVersion: v1
 kind: Namespace
 metadata: {name: queue}
@@ -223,7 +223,7 @@ spec:
   - metadata: {name: data}
     spec: {storageClassName: disks, accessModes: [ReadWriteOnce], resources: {requests: {storage: 10Gi}}}
 ---
-# A node exporter: on every node, in its network, with its files.
+# A node exporter: runs on every node, with the host network and host paths.
 apiVersion: v1
 kind: Namespace
 metadata: {name: monitoring}
@@ -262,7 +262,7 @@ spec:
       - {name: sys, hostPath: {path: /sys}}
       - {name: root, hostPath: {path: /}}
 ---
-# Files with a backup: its pod has to run beside that of the files, whose disk is on one node.
+# A file server with a backup job. The backup pod must run on the same node, because the disk attaches to only one node.
 apiVersion: v1
 kind: Namespace
 metadata: {name: archive}
@@ -327,7 +327,7 @@ spec:
           - {name: documents, persistentVolumeClaim: {claimName: documents, readOnly: true}}
           - {name: backups, persistentVolumeClaim: {claimName: backups}}
 ---
-# A shop whose pods wait for the migration of its database.
+# A shop whose pods wait for a database migration.
 apiVersion: v1
 kind: Namespace
 metadata: {name: shop}

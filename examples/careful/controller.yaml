@@ -1,4 +1,4 @@
-# The chapter's ReplicationController, made to lose no request, as in deployment.yaml.
+# The chapter's ReplicationController, configured to lose no requests, as in deployment.yaml.
 apiVersion: v1
 kind: ReplicationController
 metadata:

@@ -1,4 +1,4 @@
-# A kind of your own: CronTab, from Kubernetes' documentation.
+# A custom resource: CronTab, from the Kubernetes documentation.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:

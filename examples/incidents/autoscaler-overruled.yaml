@@ -1,12 +1,12 @@
 name: autoscaler-overruled
-title: A manifest with a number of replicas is applied, and takes away what the autoscaler has added
+title: Applying a manifest that sets replicas removes the pods that the autoscaler added
 explain: |
-  A HorizontalPodAutoscaler keeps at least five pods, and the manifest of the Deployment says `replicas: 1`. Each
-  `kubectl apply` of a new version scales the Deployment to one pod, until the autoscaler scales it up again: under
-  full load, one pod has to serve everybody.
+  A HorizontalPodAutoscaler keeps at least five pods, but the Deployment's manifest says `replicas: 1`. Each `kubectl
+  apply` of a new version scales the Deployment to one pod until the autoscaler scales it up again. Meanwhile, one pod
+  has to serve the full load.
   https://github.com/kubernetes/kubernetes/issues/66385
 
-  Here, the autoscaler keeps three pods. `holds` leaves the number out of the manifest.
+  In this scenario, the autoscaler keeps three pods. The `holds` arm omits `replicas` from the manifest.
 arms:
 - name: fails
   steps:
@@ -25,7 +25,7 @@ arms:
       kind: Deployment
       metadata: {name: shop}
       spec:
-        # The flaw.
+        # The bug.
         replicas: 1
         selector: {matchLabels: {app: shop}}
         template: &old
@@ -63,7 +63,7 @@ arms:
     - apiVersion: apps/v1
       kind: Deployment
       metadata: {name: shop}
-      # The cure: no `replicas`.
+      # The fix: no `replicas`.
       spec: {selector: {matchLabels: {app: shop}}, template: *old}
   - await: {pods: {ready: 3}}
   - load: {service: shop}

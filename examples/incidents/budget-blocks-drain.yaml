@@ -1,12 +1,12 @@
 name: budget-blocks-drain
-title: A budget wants one available pod, there is only one, and no node can be drained
+title: A PodDisruptionBudget that requires the only pod to stay available blocks a node drain
 explain: |
-  `kubectl drain` got stuck at a Deployment with one pod whose PodDisruptionBudget has `minAvailable: 1`. An eviction
-  creates no replacement first, so the budget never allows it. Upgrades of nodes wait for such pods until somebody
-  deletes them.
+  `kubectl drain` got stuck on a single-pod Deployment whose PodDisruptionBudget has `minAvailable: 1`. An eviction does
+  not create a replacement first, so the budget never allows it. Node upgrades wait until such pods are deleted
+  manually.
   https://github.com/kubernetes/kubernetes/issues/66811
 
-  Here, both nodes are drained in turn. `holds` has two pods.
+  In this scenario, both nodes are drained in turn. The `holds` arm has two pods.
 cluster: {nodes: 2}
 arms:
 - name: fails
@@ -26,7 +26,7 @@ arms:
       kind: Deployment
       metadata: {name: shop}
       spec:
-        # The flaw.
+        # The bug.
         replicas: 1
         selector: {matchLabels: {app: shop}}
         template: &pod
@@ -39,17 +39,17 @@ arms:
               lifecycle: {preStop: {sleep: {seconds: 10}}}
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop}
-  - meet: the first node
+  - barrier: the first node
   - drain: node-0
     within: 4s
     optional: true
   - heal: node-0
-  - meet: the second node
+  - barrier: the second node
   - drain: node-1
     within: 4s
     optional: true
   expect:
-  # The pod is still where it was.
+  # The pod was never evicted.
   - that: {events: {reason: Killing, count: 0}}
 
 - name: holds
@@ -61,16 +61,16 @@ arms:
       kind: Deployment
       metadata: {name: shop}
       spec:
-        # The cure.
+        # The fix.
         replicas: 2
         selector: {matchLabels: {app: shop}}
         template: *pod
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop}
-  - meet: the first node
+  - barrier: the first node
   - drain: node-0
   - heal: node-0
-  - meet: the second node
+  - barrier: the second node
   - drain: node-1
   - await: {rolledOut: {deployment: shop}}
   expect:

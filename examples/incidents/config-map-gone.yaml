@@ -1,12 +1,12 @@
 name: config-map-gone
-title: An upgrade removes a config map, and no pod that is replaced afterwards starts
+title: An upgrade removes a ConfigMap, so replacement pods cannot start
 explain: |
-  KubeBlocks, an operator for databases, was upgraded from 0.8.2 to 0.9. Pods of existing clusters then failed,
-  because a config map that they named was not found.
+  KubeBlocks, a database operator, was upgraded from 0.8.2 to 0.9. Pods of existing clusters then failed, because a
+  ConfigMap that they referenced was not found.
   https://github.com/apecloud/kubeblocks/issues/7202
 
-  Pods that run do not notice such a loss, since they have read their environment. The first one that is replaced
-  shows it. In `holds`, the config map is optional.
+  Running pods are unaffected, because they have already read their environment. The problem appears when the first pod
+  is replaced. In the `holds` arm, the ConfigMap is optional.
 arms:
 - name: fails
   steps:
@@ -34,7 +34,7 @@ arms:
             containers:
             - name: db
               image: luksa/kubia:v1
-              # The flaw.
+              # The bug.
               envFrom: [{configMapRef: {name: db-env}}]
               readinessProbe: &probe {periodSeconds: 1, httpGet: {path: /, port: 8080}}
               lifecycle: &hook {preStop: {sleep: {seconds: 10}}}
@@ -67,7 +67,7 @@ arms:
             containers:
             - name: db
               image: luksa/kubia:v1
-              # The cure.
+              # The fix.
               envFrom: [{configMapRef: {name: db-env, optional: true}}]
               readinessProbe: *probe
               lifecycle: *hook

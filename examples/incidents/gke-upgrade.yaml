@@ -1,13 +1,13 @@
 name: gke-upgrade
-title: Nodes are upgraded faster than pods get ready, and nothing says how many must stay
+title: Without a PodDisruptionBudget, nodes are upgraded faster than pods become ready
 explain: |
-  A team's nodes on GKE were upgraded automatically on a Tuesday morning: each was drained in turn. Most Deployments
-  had two pods and no PodDisruptionBudget, and new pods counted before they could serve. Production was down for 45
-  minutes.
+  A team's GKE nodes were upgraded automatically on a Tuesday morning, and each node was drained in turn. Most
+  Deployments had two pods and no PodDisruptionBudget, and new pods counted as ready before they could serve. Production
+  was down for 45 minutes.
   https://dev.to/charlotte05478/the-gke-upgrade-that-took-down-our-production-pods-for-45-minutes-om9
 
-  Here, a pod needs three seconds until it serves. The second node is drained while the pod of the first one still
-  starts. `holds` has a budget, so that the drain waits.
+  In this scenario, a pod takes three seconds to start serving. The second node is drained while the replacement for the
+  first node's pod is still starting. The `holds` arm has a PodDisruptionBudget, so the drain waits.
 cluster: {nodes: 2}
 images:
 - {name: "shop:v1", startTime: 3s}
@@ -36,10 +36,10 @@ arms:
               lifecycle: {preStop: {sleep: {seconds: 10}}}
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop}
-  - meet: the first node
+  - barrier: the first node
   - drain: node-0
   - heal: node-0
-  - meet: the second node
+  - barrier: the second node
   - drain: node-1
   - await: {rolledOut: {deployment: shop}}
   expect:
@@ -48,7 +48,7 @@ arms:
 - name: holds
   steps:
   - apply: *shop
-  # The cure.
+  # The fix.
   - apply:
       apiVersion: policy/v1
       kind: PodDisruptionBudget
@@ -56,10 +56,10 @@ arms:
       spec: {minAvailable: 1, selector: {matchLabels: {app: shop}}}
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop}
-  - meet: the first node
+  - barrier: the first node
   - drain: node-0
   - heal: node-0
-  - meet: the second node
+  - barrier: the second node
   - drain: node-1
   - await: {rolledOut: {deployment: shop}}
   expect:

@@ -1,13 +1,14 @@
 name: grafana-priorities
-title: Pods of a higher priority take the place of those in production
+title: Higher-priority pods preempt the production pods
 explain: |
-  Grafana Labs gave the large pods of its Hosted Prometheus service a higher priority than other pods: an upgrade
-  needs one more of them, and should find its place by preemption. On 19 July 2019, these priorities caused an outage
-  of about 30 minutes.
+  Grafana Labs gave the large pods of its Hosted Prometheus service a higher priority than other pods, so that the extra
+  pod that an upgrade needs could be scheduled by preemption. On 19 July 2019, these priorities caused an outage of
+  about 30 minutes.
   https://grafana.com/blog/2019/07/24/how-a-production-outage-was-caused-using-kubernetes-pod-priorities/
 
-  Here, a second installation has the new priority before production has it. A node has room for one of the two, and
-  the scheduler preempts production. In `holds`, production has the same priority, and the second installation waits.
+  In this scenario, a second installation gets the new priority before production does. A node has capacity for only one
+  of the two, so the scheduler preempts production. In the `holds` arm, production has the same priority, and the second
+  installation stays pending.
 arms:
 - name: fails
   clientsMayFail: true
@@ -22,7 +23,7 @@ arms:
       kind: Service
       metadata: {name: production}
       spec: {selector: {app: production}, ports: [{port: 8080}]}
-    # It has no priority yet.
+    # Production has no priority yet.
     - apiVersion: apps/v1
       kind: Deployment
       metadata: {name: production}
@@ -78,7 +79,7 @@ arms:
         template:
           metadata: {labels: {app: production}}
           spec:
-            # The cure.
+            # The fix.
             priorityClassName: ingester-of-holds
             nodeSelector: {kubernetes.io/hostname: node-1}
             containers: *containers

@@ -1,11 +1,12 @@
 name: hook-without-time
-title: A preStop hook needs more time than the pod has, and requests are cut off
+title: A preStop hook outlasts the grace period, and requests are cut off
 explain: |
-  A preStop hook was to keep a pod for five minutes, until its work was done. The pod was killed after 30 seconds all
-  the same: the hook's time counts towards `terminationGracePeriodSeconds`, and that was the default.
+  A preStop hook was meant to keep a pod running for five minutes, until its work was done. The pod was killed after 30
+  seconds anyway: the hook's time counts towards `terminationGracePeriodSeconds`, which was left at its default.
   https://github.com/kubernetes/kubernetes/issues/65496
 
-  Here, each request takes three seconds, and the hook waits for longer than that. `holds` gives the pod enough time.
+  In this scenario, each request takes three seconds, and the hook waits longer than that. The `holds` arm has a long
+  enough grace period.
 images:
 - {name: "uploads:v1", port: 8080, answerTime: 3s}
 arms:
@@ -26,7 +27,7 @@ arms:
         template:
           metadata: {labels: {app: uploads}}
           spec:
-            # The flaw.
+            # The bug.
             terminationGracePeriodSeconds: 10
             containers: &containers
             - name: uploads
@@ -52,7 +53,7 @@ arms:
         template:
           metadata: {labels: {app: uploads}}
           spec:
-            # The cure.
+            # The fix.
             terminationGracePeriodSeconds: 60
             containers: *containers
   - await: {rolledOut: {deployment: uploads}}

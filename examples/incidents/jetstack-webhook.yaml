@@ -1,13 +1,13 @@
 name: jetstack-webhook
-title: A webhook has a say on every new pod, and the program behind it is down
+title: An admission webhook intercepts every new pod, and its server is down
 explain: |
   Jetstack upgraded a development cluster on GKE in which an admission webhook (Open Policy Agent) enforced rules. The
-  webhook was misconfigured. The upgrade did not end, nodes were destroyed and created again in an endless loop, and
-  all tenants lost their services.
+  webhook was misconfigured. The upgrade never finished, nodes were destroyed and recreated in an endless loop, and all
+  tenants lost their services.
   https://blog.jetstack.io/blog/gke-webhook-outage/
 
-  Here, each node is drained in turn while the webhook's program is down. With `failurePolicy: Fail`, no pod is
-  replaced. `holds` ignores a webhook that does not answer.
+  In this scenario, each node is drained in turn while the webhook's server is down. With `failurePolicy: Fail`, no pod
+  is replaced. The `holds` arm ignores a webhook that does not respond.
 arms:
 - name: fails
   clientsMayFail: true
@@ -31,7 +31,7 @@ arms:
               image: luksa/kubia:v1
               readinessProbe: {periodSeconds: 1, httpGet: {path: /, port: 8080}}
               lifecycle: {preStop: {sleep: {seconds: 10}}}
-    # The webhook's service, which has no pod.
+    # The webhook's Service, which has no pods.
     - apiVersion: v1
       kind: Service
       metadata: {name: policy}
@@ -44,26 +44,26 @@ arms:
       metadata: {name: policy-of-fails}
       webhooks:
       - name: policy.example.com
-        # The flaw.
+        # The bug.
         failurePolicy: Fail
         clientConfig: {service: {namespace: fails, name: policy}}
         namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: fails}}
         rules: &rules [{operations: [CREATE], apiGroups: [""], apiVersions: [v1], resources: [pods]}]
         sideEffects: None
         admissionReviewVersions: [v1]
-  - meet: the first node
+  - barrier: the first node
   - drain: node-0
   - await: &both {pods: {ready: 2}}
     within: 1s
     optional: true
   - heal: node-0
-  - meet: the second node
+  - barrier: the second node
   - drain: node-1
   - await: *both
     within: 1s
     optional: true
   - heal: node-1
-  - meet: the third node
+  - barrier: the third node
   - drain: node-2
   - await: {failedRequests: ">=20"}
   - ctl: delete validatingwebhookconfiguration policy-of-fails
@@ -84,22 +84,22 @@ arms:
       metadata: {name: policy-of-holds}
       webhooks:
       - name: policy.example.com
-        # The cure.
+        # The fix.
         failurePolicy: Ignore
         clientConfig: {service: {namespace: holds, name: policy}}
         namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: holds}}
         rules: *rules
         sideEffects: None
         admissionReviewVersions: [v1]
-  - meet: the first node
+  - barrier: the first node
   - drain: node-0
   - await: *both
   - heal: node-0
-  - meet: the second node
+  - barrier: the second node
   - drain: node-1
   - await: *both
   - heal: node-1
-  - meet: the third node
+  - barrier: the third node
   - drain: node-2
   - await: *both
   expect:

@@ -1,12 +1,12 @@
 name: jobs-pile-up
-title: A CronJob starts one Job after the other, and none of them ends
+title: A CronJob keeps starting Jobs that never finish
 explain: |
-  A CronJob of the Wikidata Mismatch Finder had no `concurrencyPolicy`. Its Job never ended, and the next one was
-  started beside it each time: thousands of Jobs, which caused trouble for the cluster itself.
+  A CronJob of the Wikidata Mismatch Finder had no `concurrencyPolicy`. Its Job never finished, and a new Job was
+  started on every schedule. Thousands of Jobs piled up and caused trouble for the cluster itself.
   https://github.com/wmde/wikidata-mismatch-finder/pull/306
 
-  Here, the clock of the controllers jumps ahead minute by minute. The Jobs use up the namespace's quota of pods, and a
-  rollout beside them stands still. `holds` starts no Job while another one runs.
+  In this scenario, the controllers' clock jumps ahead one minute at a time. The Jobs use up the namespace's pod quota,
+  which stalls a rollout in the same namespace. The `holds` arm starts no Job while another one is running.
 arms:
 - name: fails
   steps:
@@ -47,7 +47,7 @@ arms:
               spec:
                 restartPolicy: Never
                 containers: [{name: report, image: busybox, command: [sleep, "3600"]}]
-  - meet: the time passes
+  - barrier: the clock starts jumping
   - fault: {clock: {of: controller-leader, skew: 1m}}
     name: one minute
   - await: {jobs: {cronJob: report, count: ">=1"}}
@@ -59,7 +59,7 @@ arms:
   - fault: {clock: {of: controller-leader, skew: 3m}}
     name: three minutes
   - await: {jobs: {cronJob: report, count: ">=3"}}
-  - meet: three minutes have passed
+  - barrier: three minutes have passed
   - ctl: set image deployment shop shop=luksa/kubia:v2
   - await: {rolledOut: {deployment: shop, image: "luksa/kubia:v2"}}
     within: 4s
@@ -78,12 +78,12 @@ arms:
       metadata: {name: report}
       spec:
         schedule: "* * * * *"
-        # The cure.
+        # The fix.
         concurrencyPolicy: Forbid
         jobTemplate: *job
-  # The other arm has the clock jump.
-  - meet: the time passes
-  - meet: three minutes have passed
+  # The other arm advances the clock.
+  - barrier: the clock starts jumping
+  - barrier: three minutes have passed
   - ctl: set image deployment shop shop=luksa/kubia:v2
   - await: {rolledOut: {deployment: shop, image: "luksa/kubia:v2"}}
   expect:

@@ -1,12 +1,13 @@
 name: liveness-of-database
-title: A liveness probe asks the database, which is slow for a while, and every pod is restarted
+title: A liveness probe depends on the database, so a slow database restarts every pod
 explain: |
-  On 3 November 2023, a database answered more slowly than usual. The liveness probes of an API waited for it and gave
-  up after one second, so Kubernetes ended pods that had nothing wrong. Those that were left got more requests, became
-  slow too, and were ended as well. 80% of the infrastructure was down.
+  On 3 November 2023, a database responded more slowly than usual. The liveness probes of an API waited for it and timed
+  out after one second, so Kubernetes killed healthy pods. The remaining pods got more requests, became slow too, and
+  were also killed. 80% of the infrastructure was down.
   https://www.vdnt.click/blog/k8s-liveness-probes
 
-  Here, the pods can serve without the database. The liveness probe of `holds` asks only the pod itself.
+  In this scenario, the pods can serve without the database. In the `holds` arm, the liveness probe checks only the pod
+  itself.
 images:
 - {name: "database:v1", port: 8080}
 - {name: "database:slow", port: 8080, answerTime: 3s}
@@ -47,7 +48,7 @@ arms:
             - name: api
               image: luksa/kubia:v1
               readinessProbe: &probe {periodSeconds: 1, httpGet: {path: /, port: 8080}}
-              # The flaw.
+              # The bug.
               livenessProbe:
                 periodSeconds: 2
                 timeoutSeconds: 5
@@ -57,7 +58,7 @@ arms:
   - ctl: set image deployment database database=database:slow
   - await: {restarts: {labels: {app: api}, count: ">=2"}}
   - await: {failedRequests: ">=10"}
-  - meet: everything was restarted
+  - barrier: everything was restarted
   - ctl: set image deployment database database=database:v1
   - await: {endpoints: {service: api, ready: 2}}
   expect:
@@ -82,12 +83,12 @@ arms:
             - name: api
               image: luksa/kubia:v1
               readinessProbe: *probe
-              # The cure.
+              # The fix.
               livenessProbe: {periodSeconds: 2, timeoutSeconds: 5, httpGet: {path: /, port: 8080}}
   - await: {rolledOut: {deployment: api}}
   - load: {service: api}
   - ctl: set image deployment database database=database:slow
-  - meet: everything was restarted
+  - barrier: everything was restarted
   - ctl: set image deployment database database=database:v1
   expect:
   - that: {restarts: {labels: {app: api}, count: 0}}

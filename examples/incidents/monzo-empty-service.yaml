@@ -1,14 +1,14 @@
 name: monzo-empty-service
-title: Restarted routers do not come back, because one service has no endpoints
+title: Restarted routers fail to start because one Service has no endpoints
 explain: |
-  On 27 October 2017, engineers of the bank Monzo restarted the routers between its services (linkerd). The new ones
+  On 27 October 2017, engineers at the bank Monzo restarted the routers between its services (linkerd). The new routers
   failed, and the whole platform was down. A service had been scaled to zero the day before, and the routers could not
-  read how this version of Kubernetes describes a service without endpoints. Deleting the empty services ended the
+  parse how that version of Kubernetes describes a service without endpoints. Deleting the empty services ended the
   outage.
   https://community.monzo.com/t/resolved-current-account-payments-may-fail-major-outage-27-10-2017/26296/95
 
-  Here, a router ends when the service `feature` exists and has no endpoint. `holds` deletes the service together with
-  its pods.
+  In this scenario, a router exits at startup if the Service `feature` exists and has no endpoints. The `holds` arm
+  deletes the Service together with its pods.
 arms:
 - name: fails
   clientsMayFail: true
@@ -72,7 +72,7 @@ arms:
   - await: {rolledOut: {statefulSet: router}}
   - load: {service: router}
   - ctl: scale deployment feature --replicas=0
-  # The difference.
+  # The fix.
   - ctl: delete service feature
   - ctl: delete po router-1
   - await: {pods: {labels: {app: router}, ready: 2}}

@@ -1,14 +1,13 @@
 name: moonlight-one-node
 title: All pods of an application run on one node, and the node crashes
 explain: |
-  In January 2019, the website and the API of Moonlight had outages for days. The scheduler had put several pods that
-  needed much processor time on the same node. They used all of it, the node's kernel panicked, and all of them were
-  gone at once.
+  In January 2019, Moonlight's website and API had outages for days. The scheduler had placed several CPU-intensive pods
+  on the same node. They used all of its CPU, the node's kernel panicked, and all of the pods were lost at once.
   https://updates.moonlightwork.com/outage-post-mortem-87370
 
-  Here, only one node takes pods when the application is deployed, and that node dies later. `holds` allows one pod on
-  each node, so the second one waits for another node. Requests that a node refuses are sent to another pod
-  (`retryBackends`); only those that are under way when the node dies can be lost.
+  In this scenario, only one node is schedulable when the application is deployed, and that node fails later. The
+  `holds` arm allows only one pod per node, so the second pod waits for another node. Refused connections are retried on
+  another pod (`retryBackends`), so only the requests in flight when the node fails can be lost.
 cluster: {nodes: 2, retryBackends: true}
 arms:
 - name: fails
@@ -35,14 +34,14 @@ arms:
               image: luksa/kubia:v1
               readinessProbe: {periodSeconds: 1, httpGet: {path: /, port: 8080}}
   - await: {pods: {ready: 2}}
-  - meet: deployed
+  - barrier: deployed
   - ctl: uncordon node-1
   - load: {service: api}
-  - meet: the node dies
+  - barrier: the node dies
   - fault: {kill: node-0}
     name: panic
   - await: {failedRequests: ">=100"}
-  - meet: the node comes back
+  - barrier: the node comes back
   - heal: panic
   - await: {endpoints: {service: api, ready: 2}}
   expect:
@@ -63,20 +62,20 @@ arms:
         template:
           metadata: {labels: {app: api}}
           spec:
-            # The cure.
+            # The fix.
             affinity:
               podAntiAffinity:
                 requiredDuringSchedulingIgnoredDuringExecution:
                 - {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {app: api}}}
             containers: *containers
   - await: {pods: {ready: 1}}
-  - meet: deployed
+  - barrier: deployed
   - ctl: uncordon node-1
   - await: {pods: {ready: 2}}
   - load: {service: api}
-  - meet: the node dies
-  - meet: the node comes back
+  - barrier: the node dies
+  - barrier: the node comes back
   - await: {endpoints: {service: api, ready: 2}}
   expect:
-  # Those that were under way.
+  # The requests that were in flight.
   - that: {failedRequests: "<=5"}

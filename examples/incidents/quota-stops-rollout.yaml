@@ -1,12 +1,12 @@
 name: quota-stops-rollout
-title: The quota has room for the pods that run, and none for the pods of a new version
+title: The quota covers the running pods but not the surge pods of a rollout
 explain: |
-  A namespace may have as many pods as it has. A rolling update first creates a pod of the new version, which the
-  quota refuses (`exceeded quota`), and it removes no old pod before the new one is ready. The old version serves on,
-  and the new one never comes.
+  A namespace's pod quota equals its current number of pods. A rolling update first creates a pod of the new version,
+  which the quota rejects (`exceeded quota`), and it removes no old pod until the new pod is ready. The old version
+  keeps serving, and the new version never starts.
   https://github.com/kubernetes/kubernetes/issues/89209
 
-  `holds` has a quota with room for a second set of pods.
+  The `holds` arm has a quota large enough for a second set of pods.
 arms:
 - name: fails
   steps:
@@ -14,7 +14,7 @@ arms:
       apiVersion: v1
       kind: ResourceQuota
       metadata: {name: pods}
-      # The flaw.
+      # The bug.
       spec: {hard: {pods: "3"}}
   - apply: &shop
     - apiVersion: v1
@@ -52,7 +52,7 @@ arms:
       apiVersion: v1
       kind: ResourceQuota
       metadata: {name: pods}
-      # The cure.
+      # The fix.
       spec: {hard: {pods: "6"}}
   - apply: *shop
   - await: {rolledOut: {deployment: shop}}

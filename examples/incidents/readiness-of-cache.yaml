@@ -1,12 +1,12 @@
 name: readiness-of-cache
-title: Readiness probes ask a cache that all share, and without it nobody serves
+title: Readiness probes depend on a shared cache, so a cache outage makes every pod unready
 explain: |
-  The readiness probes of GOV.UK's applications asked their caches and databases. In February 2022, its engineers took
-  that out: should a cache go down that pages can be served without, every pod would stop being ready at the same
-  moment, and an outage of the cache would become one of the site.
+  The readiness probes of GOV.UK's applications checked their caches and databases. In February 2022, its engineers
+  removed those checks. If a non-essential cache had gone down, every pod would have become unready at the same moment,
+  and a cache outage would have become a site outage.
   https://github.com/alphagov/govuk-helm-charts/pull/132
 
-  `holds` asks only the pod itself.
+  In the `holds` arm, the probe checks only the pod itself.
 arms:
 - name: fails
   clientsMayFail: true
@@ -42,7 +42,7 @@ arms:
             containers:
             - name: pages
               image: luksa/kubia:v1
-              # The flaw.
+              # The bug.
               readinessProbe: {periodSeconds: 1, exec: {command: [nc, -z, cache, "11211"]}}
   - await: {rolledOut: {deployment: pages}}
   - load: {service: pages}
@@ -70,12 +70,12 @@ arms:
             containers:
             - name: pages
               image: luksa/kubia:v1
-              # The cure.
+              # The fix.
               readinessProbe: {periodSeconds: 1, httpGet: {path: /, port: 8080}}
   - await: {rolledOut: {deployment: pages}}
   - load: {service: pages}
   - ctl: scale deployment cache --replicas=0
-  - rest: 3s
+  - sleep: 3s
   - ctl: scale deployment cache --replicas=1
   expect:
   - that: {pods: {labels: {app: pages}, ready: 3}}

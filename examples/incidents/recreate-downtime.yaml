@@ -1,11 +1,11 @@
 name: recreate-downtime
-title: A chart deploys with the strategy Recreate, and each rollout is an outage
+title: A chart uses the Recreate strategy, so every rollout is an outage
 explain: |
-  The Helm chart of kcp deployed it with the strategy `Recreate`: all old pods have to be gone before the first new
-  one starts. Each deployment was a downtime.
+  The kcp Helm chart used the `Recreate` strategy, in which all old pods must terminate before the first new pod starts.
+  Every deployment caused downtime.
   https://github.com/kcp-dev/helm-charts/issues/154
 
-  `holds` leaves the strategy out, which makes it a rolling update.
+  The `holds` arm omits the strategy, which defaults to a rolling update.
 arms:
 - name: fails
   clientsMayFail: true
@@ -21,7 +21,7 @@ arms:
       metadata: {name: kcp}
       spec:
         replicas: 2
-        # The flaw.
+        # The bug.
         strategy: {type: Recreate}
         selector: {matchLabels: {app: kcp}}
         template: &pod
@@ -46,7 +46,7 @@ arms:
     - apiVersion: apps/v1
       kind: Deployment
       metadata: {name: kcp}
-      # The cure: no `strategy`.
+      # The fix: no `strategy`.
       spec: {replicas: 2, selector: {matchLabels: {app: kcp}}, template: *pod}
   - await: {rolledOut: {deployment: kcp}}
   - load: {service: kcp}

@@ -1,13 +1,13 @@
 name: reddit-node-labels
-title: An upgrade removes a label from nodes, and a selector matches none of them any more
+title: An upgrade removes a node label, and a selector no longer matches any node
 explain: |
   On 14 March 2023, Reddit was down for 314 minutes after an upgrade from Kubernetes 1.23 to 1.24. The new version
-  removed the label `node-role.kubernetes.io/master` from the nodes of the control plane. The route reflectors of the
-  cluster's network were chosen by that label: none was left, and the nodes lost their routes.
+  removed the label `node-role.kubernetes.io/master` from the control plane nodes. The route reflectors of the cluster's
+  network were selected by that label, so none was left, and the nodes lost their routes.
   https://www.reddit.com/r/RedditEng/comments/11xx5o0/you_broke_reddit_the_piday_outage/
 
-  Here, the pods of a DaemonSet run on the nodes with the label. `holds` chooses them by the label that stays,
-  `node-role.kubernetes.io/control-plane`.
+  In this scenario, the pods of a DaemonSet run on the nodes with that label. The `holds` arm selects nodes by the label
+  that remains, `node-role.kubernetes.io/control-plane`.
 arms:
 - name: fails
   clientsMayFail: true
@@ -27,7 +27,7 @@ arms:
         template:
           metadata: {labels: {app: reflector}}
           spec:
-            # The flaw.
+            # The bug.
             nodeSelector: {node-role.kubernetes.io/master: ""}
             containers: &containers
             - name: reflector
@@ -36,7 +36,7 @@ arms:
               lifecycle: {preStop: {sleep: {seconds: 10}}}
   - await: {pods: {ready: 3}}
   - load: {service: reflector}
-  - meet: upgrade
+  - barrier: upgrade
   - ctl: label node --all node-role.kubernetes.io/master-
   - await: {failedRequests: ">=20"}
   # What ended the outage.
@@ -59,12 +59,12 @@ arms:
         template:
           metadata: {labels: {app: reflector}}
           spec:
-            # The cure.
+            # The fix.
             nodeSelector: {node-role.kubernetes.io/control-plane: ""}
             containers: *containers
   - await: {pods: {ready: 3}}
   - load: {service: reflector}
-  # The other arm takes the label from all nodes.
-  - meet: upgrade
+  # The other arm removes the label from all nodes.
+  - barrier: upgrade
   expect:
   - that: {failedRequests: 0}

@@ -1,13 +1,13 @@
 name: requests-after-sigterm
-title: Pods end at once while requests are still sent to them
+title: Pods exit on SIGTERM while they still receive requests
 explain: |
-  Each rollout of a team sprayed a few hundred answers 502 for about ten seconds, for months. A pod that has to go
-  gets its signal at the same moment as its address is taken from the endpoints. The application ended at once, and
-  the load balancer heard of it a second or two later.
+  For months, each of a team's rollouts caused a few hundred 502 responses over about ten seconds. A terminating pod
+  gets SIGTERM at the same moment as its address is removed from the endpoints. The application exited immediately, and
+  the load balancer learned of the change a second or two later.
   https://minhle.xyz/blog/kubernetes-graceful-shutdown-sigterm-502-deploys
 
-  Here, nodes hear of each change of endpoints late. In `holds`, a preStop hook keeps the pod serving until they have
-  heard.
+  In this scenario, endpoint changes reach the nodes late. In the `holds` arm, a preStop hook keeps the pod serving
+  until the change has propagated.
 arms:
 - name: fails
   clientsMayFail: true
@@ -35,10 +35,10 @@ arms:
   - load: {service: shop, clients: 4}
   - fault: {hold: {of: kubelets, kind: EndpointSlice, delay: 100ms}}
     name: late
-  - meet: nodes hear late
+  - barrier: endpoint updates are delayed
   - ctl: set image deployment shop shop=luksa/kubia:v2
   - await: {rolledOut: {deployment: shop, image: "luksa/kubia:v2"}}
-  - meet: both are rolled out
+  - barrier: both are rolled out
   expect:
   - that: {failedRequests: ">=3"}
 
@@ -59,13 +59,13 @@ arms:
             - name: shop
               image: luksa/kubia:v1
               readinessProbe: *probe
-              # The cure.
+              # The fix.
               lifecycle: {preStop: {sleep: {seconds: 25}}}
   - await: {rolledOut: {deployment: shop}}
   - load: {service: shop, clients: 4}
-  - meet: nodes hear late
+  - barrier: endpoint updates are delayed
   - ctl: set image deployment shop shop=luksa/kubia:v2
   - await: {rolledOut: {deployment: shop, image: "luksa/kubia:v2"}}
-  - meet: both are rolled out
+  - barrier: both are rolled out
   expect:
   - that: {failedRequests: 0}

@@ -1,12 +1,12 @@
 name: stateful-set-stuck
-title: A StatefulSet gets a version that does not exist, and taking it back does not help
+title: A StatefulSet is updated to a nonexistent image, and reverting does not help
 explain: |
-  A StatefulSet was updated to an image that does not exist. Its controller replaced one pod and waited for it to be
-  ready. When the old image was set again, it went on waiting: it replaces no pod before that one is ready. Somebody
-  has to delete the broken pod.
+  A StatefulSet was updated to an image that does not exist. Its controller replaced one pod and waited for that pod to
+  become ready. When the old image was restored, the controller kept waiting, because it replaces no pod while one is
+  unready. The broken pod has to be deleted manually.
   https://github.com/kubernetes/kubernetes/issues/67250
 
-  `holds` does that after it has set the old image again.
+  The `holds` arm deletes the broken pod after restoring the old image.
 arms:
 - name: fails
   steps:
@@ -50,7 +50,7 @@ arms:
   - ctl: set image statefulset db db=luksa/kubia:missing
   - await: {events: {reason: Failed, object: db-2}}
   - ctl: set image statefulset db db=luksa/kubia:v1
-  # The cure.
+  # The fix.
   - ctl: delete po db-2
   - await: {rolledOut: {statefulSet: db}}
   expect:

@@ -1,12 +1,12 @@
 name: zalando-no-probe
-title: A broken version of the ingress replaces the good one on every node
+title: A broken version of the ingress replaces the working one on every node
 explain: |
-  Zalando's clusters have a proxy on each node (skipper), updated by a DaemonSet. One version was started with a wrong
-  command: it ran, and served nothing. Without a readiness probe, a running pod counts as ready, so nothing stops such
-  an update before it has reached every node. Zalando added a probe, with which it stops at the first one.
+  Zalando's clusters have a proxy (skipper) on each node, updated by a DaemonSet. One version was started with a wrong
+  command: it ran but served nothing. Without a readiness probe, a running pod counts as ready, so nothing stops such an
+  update from reaching every node. Zalando added a probe, which stops the update at the first node.
   https://github.com/zalando-incubator/kubernetes-on-aws/pull/615
 
-  `holds` has that probe.
+  The `holds` arm has that probe.
 images:
 - {name: "skipper:v1", port: 8080}
 - {name: "skipper:wrong-command", port: 8080, startTime: 1h}
@@ -57,7 +57,7 @@ arms:
             containers:
             - name: skipper
               image: skipper:v1
-              # The cure.
+              # The fix.
               readinessProbe: {periodSeconds: 1, httpGet: {path: /, port: 8080}}
               lifecycle: *hook
   - await: {rolledOut: {daemonSet: skipper}}

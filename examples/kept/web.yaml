@@ -1,4 +1,4 @@
-# A StatefulSet as people write it.
+# A typical StatefulSet.
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:

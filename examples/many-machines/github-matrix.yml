@@ -1,5 +1,5 @@
-# A thousand random runs on twenty machines of GitHub Actions, in one report. Put it into .github/workflows.
-# Replace OWNER by the owner of the repository that has the release.
+# Runs a thousand random scenarios on twenty GitHub Actions runners and merges the reports. Copy it to .github/workflows.
+# Replace OWNER with the owner of the repository that has the release.
 name: chaos
 on:
   schedule:
@@ -15,7 +15,7 @@ jobs:
     runs-on: ubuntu-24.04
     steps:
       - uses: OWNER/squall@v0.1.0
-      # The merge below gives the verdict.
+      # The merge job below decides whether the workflow fails.
       - run: squall chaos random --seed 1 --runs 1000 --shard ${{ matrix.shard }}/20 --results ${{ matrix.shard }}.json || true
       - uses: actions/upload-artifact@v4
         with:

@@ -1,5 +1,6 @@
-# A thousand random runs on twenty pods of a Kubernetes cluster. Each pod writes its results to the volume; then
-# "squall chaos merge *.json" makes one report of them, where you can read the volume. Kubernetes numbers the pods from 0, and "--shard" accepts that.
+# Runs a thousand random scenarios on twenty pods of a Kubernetes cluster. Each pod writes its results to the volume.
+# Afterwards, run "squall chaos merge *.json" on a machine that can read the volume to get one report.
+# Kubernetes numbers the pods from 0, which "--shard" accepts.
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -18,7 +19,7 @@ spec:
   completionMode: Indexed
   completions: 20
   parallelism: 20
-  # A run that fails is a result, and no reason to run it again.
+  # A failed run is a result, so do not retry it.
   backoffLimitPerIndex: 0
   maxFailedIndexes: 20
   template:

@@ -9,6 +9,6 @@ scrape_configs:
   tls_config:
     ca_file: .squall/pki/ca.crt
     server_name: apiserver.squall
-  # Write this file again after "ctl cluster add apiserver": Prometheus notices.
+  # Regenerate this file after "ctl cluster add apiserver"; Prometheus reloads it automatically.
   file_sd_configs:
   - files: [targets.yml]

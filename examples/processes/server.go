@@ -1,5 +1,5 @@
-// A small server with a classic mistake: it ends at once on SIGTERM, while nodes still send it requests. With MENDED=1 it
-// goes on for a while, and then finishes what it has begun.
+// A small server with a classic mistake: it exits immediately on SIGTERM, while nodes still send it requests. With
+// FIXED=1 it keeps serving for two seconds, and then finishes the requests in flight.
 package main
 
 import (
@@ -15,8 +15,8 @@ import (
 )
 
 func main() {
-	told := make(chan os.Signal, 1)
-	signal.Notify(told, syscall.SIGTERM)
+	sigterm := make(chan os.Signal, 1)
+	signal.Notify(sigterm, syscall.SIGTERM)
 	listener, err := net.Listen("tcp", net.JoinHostPort(os.Getenv("POD_IP"), os.Getenv("PORT")))
 	if err != nil {
 		log.Fatal(err)
@@ -30,12 +30,12 @@ func main() {
 		}
 	}()
 	fmt.Println("listening")
-	<-told
-	if os.Getenv("MENDED") == "" {
-		fmt.Println("told to end: bye")
+	<-sigterm
+	if os.Getenv("FIXED") == "" {
+		fmt.Println("received SIGTERM: exiting")
 		return
 	}
-	fmt.Println("told to end: serving until the nodes know")
+	fmt.Println("received SIGTERM: serving until the endpoint is removed")
 	time.Sleep(2 * time.Second)
 	if err := server.Shutdown(context.Background()); err != nil {
 		log.Fatal(err)

@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
 """A small server with a classic mistake: it has no handler for SIGTERM.
 
-As process 1 of a container it ignores the signal then, and each pod takes its whole grace period to go. With
-MENDED=1 it serves until the nodes know, finishes its requests and ends.
+As PID 1 of a container it therefore ignores the signal, and each pod takes its whole grace period to terminate. With
+FIXED=1 it keeps serving until the nodes have removed its endpoint, finishes the requests in flight and exits.
 """
 
 import os
@@ -13,10 +13,10 @@ from socketserver import TCPServer, ThreadingMixIn
 
 
 class Handler(BaseHTTPRequestHandler):
-    """Answers with the name of its pod."""
+    """Responds with the name of its pod."""
 
     def do_GET(self) -> None:
-        """Answer any path."""
+        """Respond to any path."""
         body = f"This is python running in pod {os.environ.get('HOSTNAME')}\n".encode()
         self.send_response(200)
         self.send_header("Content-Length", str(len(body)))
@@ -24,28 +24,28 @@ class Handler(BaseHTTPRequestHandler):
         self.wfile.write(body)
 
     def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
-        """Leave the log to what matters."""
+        """Do not log requests."""
 
 
 class Server(ThreadingMixIn, HTTPServer):
-    """Waits for its requests when it is closed."""
+    """Waits for requests in flight when it is closed."""
 
     request_queue_size = 128
 
     def server_bind(self) -> None:
-        """Do not look its own name up."""
+        """Bind without the reverse DNS lookup that HTTPServer does."""
         TCPServer.server_bind(self)
 
 
 def main() -> None:
-    """Serve until told to end."""
+    """Serve until shut down."""
     address = (os.environ.get("POD_IP", "127.0.0.1"), int(os.environ.get("PORT", "8080")))
     with Server(address, Handler) as server:
-        if os.environ.get("MENDED"):
+        if os.environ.get("FIXED"):
             signal.signal(signal.SIGTERM, lambda *_: threading.Timer(2, server.shutdown).start())
         print("listening", flush=True)
         server.serve_forever(poll_interval=0.1)
-    print("all requests are answered", flush=True)
+    print("all requests are finished", flush=True)
 
 
 if __name__ == "__main__":

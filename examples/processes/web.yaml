@@ -1,4 +1,4 @@
-# A real program in pods. Build one of the servers beside this file as ./web, in the folder in which you start Squall:
+# Runs a real program in pods. Build one of the servers next to this file as ./web, in the directory where you start Squall:
 #   go build -o web examples/processes/server.go
 #   rustc -o web examples/processes/server.rs
 #   cp examples/processes/server.py web
@@ -15,7 +15,7 @@ spec:
       - name: web
         image: process:./web
         ports: [{containerPort: 8080}]
-        env: [{name: MENDED, value: ""}]
+        env: [{name: FIXED, value: ""}]
 ---
 apiVersion: v1
 kind: Service

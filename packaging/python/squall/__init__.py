@@ -1,4 +1,4 @@
-"""Clusters of Squall for tests: start one, break it, and ask why something does not happen."""
+"""Squall clusters for tests: start a cluster, inject faults, and diagnose stuck objects."""
 
 from .client import Client, Failed, program
 from .cluster import Cluster

@@ -1,4 +1,4 @@
-"""Clusters: their processes, their faults, and their users."""
+"""Starts and stops clusters, injects faults, and creates service account clients."""
 
 from __future__ import annotations
 
@@ -19,38 +19,38 @@ if TYPE_CHECKING:
 
 
 def new_folder() -> Path:
-    """Return the path of a folder for a cluster, which creates it and removes it."""
+    """Return an unused path for a cluster directory. The cluster creates and removes the directory."""
     return Path(tempfile.gettempdir()) / f"squall-pytest-{secrets.token_hex(4)}"
 
 
 class Lab(Client):
-    """A running cluster, as its administrator sees it."""
+    """An admin client of a running cluster."""
 
     def __init__(self, folder: Path) -> None:
-        """Find the cluster in a folder."""
+        """Connect to the cluster in the directory `folder`."""
         super().__init__(folder / "kubeconfig")
         self.folder = folder
 
     def kill(self, victim: str) -> None:
-        """Kill a process for good: "raft-leader", "controller-leader", "node-1"."""
+        """Kill a process without restarting it: "raft-leader", "controller-leader", "node-1"."""
         self._fault("kill", victim)
 
     @contextlib.contextmanager
-    def fault(self, *words: str) -> Iterator[None]:
-        """Have a fault of `squall fault` for a while: `with cluster.fault("pause", "raft-leader"): ...`."""
+    def fault(self, *args: str) -> Iterator[None]:
+        """Inject a `squall fault` until the block exits: `with cluster.fault("pause", "raft-leader"): ...`."""
         name = f"test-{secrets.token_hex(4)}"
-        self._fault(*words, f"--name={name}")
+        self._fault(*args, f"--name={name}")
         try:
             yield
         finally:
             self._fault("heal", name)
 
-    def _fault(self, *words: str) -> None:
-        self.run("fault", *words, f"--dir={self.folder}")
+    def _fault(self, *args: str) -> None:
+        self.run("fault", *args, f"--dir={self.folder}")
 
     def account(self, name: str, namespace: str = "default") -> Client:
-        """Return a client that acts as a service account, with a kubeconfig of its own."""
-        # That of a new namespace comes a moment later.
+        """Return a client that acts as a service account, with its own kubeconfig."""
+        # The default service account of a new namespace is created asynchronously.
         self.run("wait", "--for=create", f"serviceaccount/{name}", f"--namespace={namespace}", "--timeout=10s")
         token = self.run("create", "token", name, f"--namespace={namespace}").strip()
         config = json.loads(self.kubeconfig.read_text())
@@ -62,17 +62,17 @@ class Lab(Client):
         return Client(path, namespace)
 
     def stop(self) -> None:
-        """End the cluster and remove its data."""
+        """Stop the cluster and remove its data."""
         self.run("cluster", "down", "--delete", f"--dir={self.folder}")
 
 
 class Cluster(Lab):
-    """A cluster that is started here. It ends with a process, whatever ends that."""
+    """A cluster started by this object. It stops when its owner process exits, for any reason."""
 
     def __init__(self, *flags: str, folder: Path | None = None, end_with: int | None = None) -> None:
         """Start a cluster with the flags of `squall cluster up`, such as "--nodes=5".
 
-        It ends with this process unless `end_with` names another, and is removed then.
+        The cluster is stopped and removed when the process `end_with` (by default, this process) exits.
         """
         super().__init__(folder or new_folder())
         pid = end_with or os.getpid()
@@ -82,19 +82,19 @@ class Cluster(Lab):
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             text=True,
-            # Ctrl-C in a terminal is the business of whoever has the cluster.
+            # Keep Ctrl-C from reaching the cluster; the owner decides when to stop it.
             start_new_session=True,
         )
-        said = []
+        output = []
         for line in self._process.stdout or ():
             if line.startswith("the cluster ends with"):
                 return
-            said.append(line)
+            output.append(line)
         self._process.wait()
-        raise Failed("".join(said).strip())
+        raise Failed("".join(output).strip())
 
     def stop(self) -> None:
-        """End the cluster and remove its data."""
+        """Stop the cluster and remove its data."""
         self._process.terminate()
         self._process.communicate()
 
@@ -105,5 +105,5 @@ class Cluster(Lab):
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
     ) -> None:
-        """End the cluster."""
+        """Stop the cluster."""
         self.stop()

@@ -1,4 +1,4 @@
-"""Fixtures for pytest: a cluster for all tests of a run, and a namespace for each."""
+"""Fixtures for pytest: one cluster per test session, and one namespace per test."""
 
 from __future__ import annotations
 
@@ -19,23 +19,23 @@ if TYPE_CHECKING:
 
 _NAMESPACE = pytest.StashKey[Client]()
 _SHARED = pytest.StashKey[Path]()
-_LONGEST_NAME = 40
+_MAX_NAME_LENGTH = 40
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the flags of the cluster to the settings."""
-    parser.addini("squall_up", 'flags of "squall cluster up" for the cluster of all tests', type="args", default=[])
+    """Register the `squall_up` ini option."""
+    parser.addini("squall_up", 'flags of "squall cluster up" for the shared test cluster', type="args", default=[])
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_configure_node(node: Any) -> None:  # noqa: ANN401 - pytest-xdist may be absent
-    """Tell a worker of pytest-xdist where the cluster of all workers is, and with which process it ends."""
+    """Pass the shared cluster's directory and the PID of its owner to a pytest-xdist worker."""
     folder = node.config.stash.setdefault(_SHARED, new_folder())
     node.workerinput["squall"] = (str(folder), os.getpid())
 
 
 def pytest_unconfigure(config: pytest.Config) -> None:
-    """End the cluster of all workers, if they had one."""
+    """Stop the cluster that the pytest-xdist workers shared, if any."""
     folder = config.stash.get(_SHARED, None)
     if folder and folder.exists():
         Lab(folder).stop()
@@ -43,7 +43,7 @@ def pytest_unconfigure(config: pytest.Config) -> None:
 
 @pytest.fixture(scope="session")
 def squall_cluster(pytestconfig: pytest.Config) -> Iterator[Lab]:
-    """Provide the cluster of all tests."""
+    """Provide the cluster that all tests share."""
     flags = pytestconfig.getini("squall_up")
     shared = getattr(pytestconfig, "workerinput", {}).get("squall")
     if shared is None:
@@ -52,7 +52,7 @@ def squall_cluster(pytestconfig: pytest.Config) -> Iterator[Lab]:
         return
     folder, runner = Path(shared[0]), shared[1]
     with Path(__file__).open() as lock:
-        # The first worker starts it.
+        # The first worker to take the lock starts the cluster.
         fcntl.flock(lock, fcntl.LOCK_EX)
         if not folder.exists():
             Cluster(*flags, folder=folder, end_with=runner)
@@ -61,8 +61,8 @@ def squall_cluster(pytestconfig: pytest.Config) -> Iterator[Lab]:
 
 @pytest.fixture
 def squall_namespace(request: pytest.FixtureRequest, squall_cluster: Lab) -> Iterator[Client]:
-    """Provide a namespace of the test's own. If the test fails, its report says what is stuck there."""
-    test = re.sub(r"[^a-z0-9]+", "-", request.node.name.lower())[:_LONGEST_NAME].strip("-")
+    """Provide a new namespace. If the test fails, its report explains what is stuck in the namespace."""
+    test = re.sub(r"[^a-z0-9]+", "-", request.node.name.lower())[:_MAX_NAME_LENGTH].strip("-")
     namespace = Client(squall_cluster.kubeconfig, f"{test or 'test'}-{secrets.token_hex(3)}")
     squall_cluster.run("create", "namespace", namespace.name)
     request.node.stash[_NAMESPACE] = namespace
@@ -72,16 +72,16 @@ def squall_namespace(request: pytest.FixtureRequest, squall_cluster: Lab) -> Ite
 
 @pytest.hookimpl(wrapper=True)
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
-    """Attach what is stuck in the namespace of a test that fails, and what its pods said last."""
+    """Attach `squall why` and recent pod logs to the report of a failed test."""
     report = yield
     namespace = item.stash.get(_NAMESPACE, None)
     if namespace and report.when == "call" and report.failed:
-        report.sections += [("squall why", _said(namespace.why)), ("squall logs", _said(namespace.logs))]
+        report.sections += [("squall why", _output(namespace.why)), ("squall logs", _output(namespace.logs))]
     return report
 
 
-def _said(verb: Callable[[], str]) -> str:
+def _output(command: Callable[[], str]) -> str:
     try:
-        return verb() or "nothing"
+        return command() or "(no output)"
     except Failed as failure:
         return str(failure)

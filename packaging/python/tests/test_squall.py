@@ -1,4 +1,4 @@
-"""Tests of the package, with the program that SQUALL names."""
+"""Tests of the package, against the binary in `$SQUALL`."""
 
 import contextlib
 import subprocess
@@ -33,7 +33,7 @@ def test_a_rollout_survives_a_failover(squall_namespace, squall_cluster):
     assert squall_namespace.get("deployment", "web")["status"]["readyReplicas"] == 2
 
 
-def test_an_account_may_do_what_it_is_granted(squall_namespace, squall_cluster):
+def test_service_account_has_only_granted_rights(squall_namespace, squall_cluster):
     account = squall_cluster.account("default", squall_namespace.name)
     with pytest.raises(squall.Failed, match="cannot list resource"):
         account.get("pods")
@@ -41,13 +41,13 @@ def test_an_account_may_do_what_it_is_granted(squall_namespace, squall_cluster):
     assert account.get("pods")["items"] == []
 
 
-def test_a_command_that_fails_says_why(squall_namespace):
+def test_failed_command_raises_with_its_error(squall_namespace):
     with pytest.raises(squall.Failed, match='"web" not found'):
         squall_namespace.get("deployment", "web")
 
 
 def processes(folder):
-    """The processes that work in a folder."""
+    """Return the PIDs of the processes whose working directory is in `folder`."""
     found = []
     for entry in Path("/proc").glob("[0-9]*/cwd"):
         with contextlib.suppress(OSError):
@@ -71,7 +71,7 @@ def test_that_fails(squall_namespace):
 
 
 @pytest.mark.parametrize("workers", [[], ["-n", "3"]])
-def test_a_run_leaves_nothing_behind_and_a_failure_has_its_cause(pytester, monkeypatch, tmp_path, workers):
+def test_session_cleans_up_and_failure_report_has_diagnosis(pytester, monkeypatch, tmp_path, workers):
     if workers:
         pytest.importorskip("xdist")
     monkeypatch.setenv("TMPDIR", str(tmp_path))
@@ -82,7 +82,7 @@ def test_a_run_leaves_nothing_behind_and_a_failure_has_its_cause(pytester, monke
     assert (processes(tmp_path), list(tmp_path.glob("squall-pytest-*"))) == ([], [])
 
 
-def test_a_cluster_ends_with_the_process_that_has_it(tmp_path):
+def test_cluster_stops_when_owner_exits(tmp_path):
     folder = tmp_path / "cluster"
     owner = subprocess.Popen(["sleep", "60"])
     try:
@@ -96,6 +96,6 @@ def test_a_cluster_ends_with_the_process_that_has_it(tmp_path):
     assert processes(folder) == []
 
 
-def test_flags_that_are_wrong_are_named():
+def test_invalid_flag_is_named_in_error():
     with pytest.raises(squall.Failed, match="--apiserver"):
         squall.Cluster("--apiserver-count=3")

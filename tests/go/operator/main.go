@@ -1,8 +1,8 @@
-// An operator as most of them are written, with controller-runtime: it elects a leader, gives each Website a Deployment
-// and a finalizer, and reports the generation that it has seen. `tests/clients/tests/go_operator.rs` runs it.
+// A typical controller-runtime operator. It uses leader election, gives each Website a Deployment and a finalizer, and
+// reports the observed generation. `tests/clients/tests/go_operator.rs` runs it.
 //
-// An argument makes it commit a classic mistake, which `squall explore` has to find: `drops-errors` never tries again, and
-// `outlives-its-lease` goes on when it has lost the election.
+// Arguments enable classic bugs that `squall explore` must find: `drops-errors` never retries a failed reconcile, and
+// `outlives-its-lease` keeps reconciling after losing leadership.
 package main
 
 import (
@@ -30,13 +30,13 @@ type reconciler struct {
 	client.Client
 }
 
-func commits(mistake string) bool {
-	return slices.Contains(os.Args[1:], mistake)
+func hasBug(bug string) bool {
+	return slices.Contains(os.Args[1:], bug)
 }
 
 func (r *reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	result, err := r.reconcile(ctx, request)
-	if commits("drops-errors") {
+	if hasBug("drops-errors") {
 		return result, nil
 	}
 	return result, err
@@ -101,9 +101,9 @@ func newManager(isElected bool) (ctrl.Manager, error) {
 func run() error {
 	ctrl.SetLogger(zap.New())
 	manager, err := newManager(true)
-	if err == nil && commits("outlives-its-lease") {
+	if err == nil && hasBug("outlives-its-lease") {
 		elected := manager
-		go func() { ctrl.Log.Error(elected.Start(context.Background()), "the election is lost") }()
+		go func() { ctrl.Log.Error(elected.Start(context.Background()), "leader election lost") }()
 		<-elected.Elected()
 		manager, err = newManager(false)
 	}
@@ -121,7 +121,7 @@ func run() error {
 
 func main() {
 	if err := run(); err != nil {
-		ctrl.Log.Error(err, "the operator has ended")
+		ctrl.Log.Error(err, "the operator exited")
 		os.Exit(1)
 	}
 }
