@@ -1,7 +1,7 @@
-//! What every message of the Kubernetes API has: its protobuf and its JSON.
+//! Protobuf and JSON conversions for every Kubernetes API message.
 //!
-//! The functions are compiled here, once for each message. Those of prost and serde are generic, and would be compiled again
-//! by each crate and for each format.
+//! These functions are compiled here, once per message. The generic functions of prost and serde would be compiled
+//! again in each crate and for each format.
 
 use std::fmt;
 
@@ -16,7 +16,7 @@ use crate::schema::{MESSAGES, Message};
 
 /// A message of the Kubernetes API.
 pub trait Described: Sized {
-    /// What the schema says of it.
+    /// The message's schema.
     const MESSAGE: &'static Message;
 
     /// Encodes the message, in a buffer of exactly the right size.
@@ -25,7 +25,7 @@ pub trait Described: Sized {
     /// Decodes a message.
     fn from_protobuf(bytes: &[u8]) -> Result<Self, DecodeError>;
 
-    /// Converts JSON. Ignores fields that the message does not have; the error names a value that does not fit.
+    /// Converts JSON to the message, ignoring unknown fields. The error names the field whose value has the wrong type.
     fn from_json(json: &Value) -> Result<Self, String> {
         Self::from_protobuf(&message_bytes(Self::MESSAGE, json)?).map_err(|error| error.to_string())
     }
@@ -40,7 +40,7 @@ fn debug(message: &'static Message, bytes: &[u8], f: &mut fmt::Formatter<'_>) ->
     write!(f, "{} {json}", message.short_name())
 }
 
-/// Reads a field, whose number and type have been read, from the rest of a message.
+/// A callback that decodes one field, given its number, its wire type and the remaining bytes.
 type ReadField<'a> = &'a mut dyn FnMut(u32, WireType, &mut &[u8]) -> Result<(), DecodeError>;
 
 /// Reads all fields of a message.
@@ -52,14 +52,14 @@ fn read_fields(mut bytes: &[u8], read: ReadField<'_>) -> Result<(), DecodeError>
     Ok(())
 }
 
-/// Returns what `write` writes, in a buffer of this length.
+/// Runs `write` on a buffer with capacity `length` and returns the buffer.
 fn written(length: usize, write: &dyn Fn(&mut Vec<u8>)) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(length);
     write(&mut bytes);
     bytes
 }
 
-/// Gives messages what the schema says of them, by their places in it.
+/// Implements [`Described`] and the serde traits for messages, given their indexes in [`MESSAGES`].
 macro_rules! described {
     ($($index:literal => $message:ty),* $(,)?) => {$(
         impl Described for $message {

@@ -1,9 +1,9 @@
 //! The wire contract: Kubernetes' API messages with Kubernetes' field numbers and JSON, and Squall's own services.
 //!
-//! The code is generated from `proto/proto/`; the JSON follows from the schema (`json`). The *meaning* of objects is in
-//! `squall-api`.
+//! The code is generated from `proto/proto/`, and the [`json`] module derives the JSON from the schema. The semantics
+//! of objects are in `squall-api`.
 
-// This crate reads numbers from outside.
+// This crate reads untrusted numbers.
 #![warn(clippy::arithmetic_side_effects)]
 
 pub mod described;

@@ -1,25 +1,25 @@
-//! The canonical form of a quantity, in which Kubernetes keeps what it reads: `0.5` is `500m`, and `1024Mi` is `1Gi`.
+//! The canonical form in which Kubernetes stores a quantity: `0.5` becomes `500m`, and `1024Mi` becomes `1Gi`.
 
-/// Suffixes of thousands: the name and the power of ten.
+/// The decimal suffixes and their powers of ten.
 const DECIMAL: [(&str, i32); 10] =
     [("n", -9), ("u", -6), ("m", -3), ("", 0), ("k", 3), ("M", 6), ("G", 9), ("T", 12), ("P", 15), ("E", 18)];
-/// Suffixes of 1,024: the power of two is ten times the place, from one on.
+/// The binary suffixes. The power of two is ten times the index.
 const BINARY: [&str; 7] = ["", "Ki", "Mi", "Gi", "Ti", "Pi", "Ei"];
-/// The smallest unit: everything is rounded up to it.
+/// The exponent of the smallest unit. Finer amounts are rounded up.
 const NANO: i32 = -9;
-/// Kubernetes: a binary quantity is capped.
+/// Kubernetes caps binary quantities at this value.
 const LARGEST: i128 = 9_223_372_036_854_775_807;
-/// The digits that always fit into 64 bits.
+/// The number of digits that always fit into 64 bits.
 const SAFE_DIGITS: usize = 18;
 
 /// How a quantity is written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Format {
-    /// With a suffix of thousands, or none.
+    /// With a decimal suffix, or none.
     Decimal,
     /// With an exponent: `1e3`.
     Exponent,
-    /// With a suffix of 1,024.
+    /// With a binary suffix.
     Binary,
 }
 
@@ -33,8 +33,7 @@ struct Parts<'a> {
     power: i32,
 }
 
-/// Returns the text that Kubernetes keeps for a quantity. `None` if it is no quantity, or one so large that its text is
-/// better left alone.
+/// Returns the canonical form of a quantity. Returns `None` if the text is not a quantity or is too large to convert.
 pub fn canonical(text: &str) -> Option<String> {
     let parts = Parts::of(text)?;
     if parts.is_kept() {
@@ -47,7 +46,7 @@ pub fn canonical(text: &str) -> Option<String> {
     let (size, sign) = (nano.checked_abs()?, if nano < 0 { "-" } else { "" });
     let whole = (size % 1_000_000_000 == 0).then_some(size / 1_000_000_000);
     let text = match (parts.format, whole) {
-        // Kubernetes: a small or broken binary amount is shown as a decimal one, lest it be rounded.
+        // As in Kubernetes, a small or fractional binary amount is formatted as decimal to avoid rounding.
         (Format::Binary, Some(whole)) if whole >= 1_024 => binary(whole),
         (Format::Exponent, _) => in_thousands(size, |power| match power {
             0 => Some(String::new()),
@@ -76,7 +75,7 @@ impl<'a> Parts<'a> {
         Some(Self { is_negative, whole, fraction, format, power })
     }
 
-    /// Whether Kubernetes keeps the text as it is, since it takes it for canonical.
+    /// Returns whether Kubernetes considers the text canonical and keeps it unchanged.
     fn is_kept(&self) -> bool {
         let digits = format!("{}{}", self.whole, self.fraction);
         if self.format == Format::Binary {
@@ -114,7 +113,7 @@ impl<'a> Parts<'a> {
     }
 }
 
-/// Reads a suffix: its format and its power.
+/// Parses a suffix into its format and power.
 fn read_suffix(suffix: &str) -> Option<(Format, i32)> {
     if let Some((_, power)) = DECIMAL.iter().find(|(name, _)| *name == suffix) {
         return Some((Format::Decimal, *power));
@@ -139,7 +138,8 @@ fn binary(mut number: i128) -> String {
     format!("{number}{suffix}")
 }
 
-/// Writes billionths with the largest power of a thousand that leaves a whole number. `None` if it has no name.
+/// Formats billionths with the largest power of a thousand that leaves an integer. Returns `None` if that power has no
+/// suffix.
 fn in_thousands(mut number: i128, name: impl Fn(i32) -> Option<String>) -> Option<String> {
     let mut power = NANO;
     while number % 1_000 == 0 {

@@ -185,7 +185,7 @@ impl Serialize for Quantity {
 impl<'de> Deserialize<'de> for Quantity {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let string = match serde_json::Value::deserialize(deserializer)? {
-            // As Kubernetes reads it: no quantity is zero.
+            // As in Kubernetes, null is zero.
             serde_json::Value::Null => "0".to_owned(),
             serde_json::Value::String(text) if text.trim().is_empty() => {
                 return Err(D::Error::custom(
@@ -196,7 +196,7 @@ impl<'de> Deserialize<'de> for Quantity {
             serde_json::Value::Number(number) => number.to_string(),
             _ => return Err(D::Error::invalid_type(Unexpected::Other("neither string nor number"), &"a quantity")),
         };
-        // Text that is no quantity is left to validation, which names the field.
+        // An invalid quantity is left for validation, which reports the field.
         Ok(Self { string: canonical(&string).unwrap_or(string) })
     }
 }

@@ -6,7 +6,7 @@
 pub struct Message {
     /// The protobuf name: `apps.v1.Deployment`.
     pub name: &'static str,
-    /// The JSON is not an object with the fields of the message (a time is a string).
+    /// Whether the JSON form is custom instead of an object of the message's fields. For example, a time is a string.
     pub custom_json: bool,
     /// Server-side apply treats the value as a whole.
     pub atomic: bool,
@@ -35,19 +35,19 @@ pub struct Field {
     pub patch_strategy: &'static [&'static str],
     /// The field by which a strategic merge patch matches list elements; empty if there is none.
     pub merge_key: &'static str,
-    /// The fields by which server-side apply matches list elements; empty if the elements have no owners of their own.
+    /// The fields by which server-side apply matches list elements. Empty if elements are not owned individually.
     pub map_keys: &'static [&'static str],
     /// Server-side apply matches the elements by their values.
     pub set: bool,
     /// Server-side apply treats the value as a whole.
     pub atomic: bool,
-    /// The JSON of the value of a field that is left out; empty if there is none. Only kept kinds have such.
+    /// The default value as JSON, or empty. Only schema-defined kinds have defaults here.
     pub default: &'static str,
     /// The description that `explain` prints; may be empty.
     pub doc: &'static str,
 }
 
-/// A kind that is described by data.
+/// The description of a schema-defined kind.
 #[derive(Debug)]
 pub struct Kept {
     /// The message of the objects: its index in [`MESSAGES`].
@@ -68,30 +68,30 @@ pub struct Kept {
     pub cluster: bool,
     /// Whether `all` includes the kind.
     pub in_all: bool,
-    /// Whether the status is written on its own.
+    /// Whether the kind has a `status` subresource.
     pub status: bool,
-    /// Whether the number of replicas is read and written on its own.
+    /// Whether the kind has a `scale` subresource.
     pub scale: bool,
-    /// Whether a change of anything but metadata and status counts as a generation.
+    /// Whether a change outside of metadata and status increments the generation.
     pub generation: bool,
     /// Whether a PUT to a missing name creates the object.
     pub create_on_update: bool,
-    /// The part of Kubernetes' behavior that is missing; empty if nothing is.
+    /// The Kubernetes behavior that Squall lacks for this kind, or empty.
     pub without: &'static str,
     /// The fields that field selectors can use, besides those that every kind has: `spec.signerName`.
     pub selectable: &'static [&'static str],
-    /// The message of the kind in whose form the objects are stored; empty if it is this one.
+    /// The message of the kind as which objects are stored. Empty if they are stored as this kind.
     pub stored_as: &'static str,
     /// The columns of the table after the name.
     pub columns: &'static [Column],
 }
 
-/// A column of a kept kind's table.
+/// A table column of a schema-defined kind.
 #[derive(Debug)]
 pub struct Column {
     /// The heading.
     pub name: &'static str,
-    /// The text of a cell, with places in braces.
+    /// The template of a cell, with placeholders in braces.
     pub cell: &'static str,
     /// Whether it is only shown with `-o wide`.
     pub wide: bool,
@@ -140,7 +140,7 @@ impl Kept {
 include!("generated/schema.rs");
 
 impl Message {
-    /// Whether the objects of a kept kind are such messages.
+    /// Returns whether this message is the type of a schema-defined kind.
     #[must_use]
     pub fn is_kind(&self) -> bool {
         KEPT.iter().any(|kept| std::ptr::eq(&MESSAGES[kept.message], self))
@@ -156,7 +156,7 @@ impl Message {
     #[must_use]
     pub fn field(&self, json: &str) -> Option<&'static Field> {
         if json.is_empty() {
-            // The fields of an inlined message have names; the message has none.
+            // An inlined message has an empty key, which must not match.
             return None;
         }
         self.fields.iter().find_map(|field| match field.kind {

@@ -1,11 +1,11 @@
-//! Quantities and schemas in their special forms. These tests are not beside the code, so that all of the generated code
-//! is compiled once.
+//! Tests for the special JSON forms of quantities and schemas. They are integration tests so that the generated code is
+//! compiled only once.
 
 use serde_json::json;
 use squall_proto::apiextensions::v1::JsonSchemaProps;
 use squall_proto::canonical;
 
-/// Quantities, and the form in which Kubernetes 1.36.3 keeps them.
+/// Quantities and their canonical forms in Kubernetes 1.36.3.
 const TABLE: &[(&str, &str)] = &[
     ("0", "0"),
     ("00", "0"),

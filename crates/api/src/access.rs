@@ -111,7 +111,7 @@ pub fn uncovered(owner: &[PolicyRule], single: Vec<PolicyRule>) -> Option<Vec<Po
     Some(single.into_iter().filter(|wanted| !owner.iter().any(|held| covers(held, wanted))).collect())
 }
 
-/// Returns whether the rule `held` covers the single permission `wanted`.
+/// Returns whether the rule `held` covers the single permission `requested`.
 fn covers(held: &PolicyRule, wanted: &PolicyRule) -> bool {
     let has_all = |list: &[String], words: &[String]| {
         list.iter().any(|item| item == ALL) || words.iter().all(|word| list.contains(word))

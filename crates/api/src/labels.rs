@@ -88,11 +88,11 @@ impl Selector {
         Some(Self(requirements))
     }
 
-    /// Returns the requirements that an index can answer: a label of this key with one of these values.
+    /// Returns the requirements that a label index can serve, as a key and its allowed values.
     pub fn sought(&self) -> impl Iterator<Item = (&str, &[String])> {
         self.0.iter().filter_map(|Requirement { key, operator }| match operator {
             Operator::In(values) => Some((key.as_str(), values.as_slice())),
-            // Seldom asked for: an index of all keys would cost each write more than it saves.
+            // These operators are rare, and an index of all keys would cost each write more than it saves.
             Operator::Exists | Operator::Greater(_) | Operator::Less(_) | Operator::NotIn(_) | Operator::Absent => None,
         })
     }

@@ -1,4 +1,4 @@
-//! The limits of a rollout: how many surplus and how many unavailable pods it may have.
+//! The limits of a rollout: `maxSurge` and `maxUnavailable`.
 
 use squall_proto::apps::v1::Deployment;
 use squall_proto::intstr::IntOrString;
@@ -56,7 +56,7 @@ impl Limits {
     }
 }
 
-/// Returns an amount of pods. A percentage is one of so many, rounded up.
+/// Resolves a number or a percentage of `total` to a pod count, rounding up.
 #[must_use]
 pub fn rounded_up(amount: &IntOrString, of: i32) -> i32 {
     resolve(amount, of, Round::Up)

@@ -1,4 +1,4 @@
-//! Manifests as users write them: YAML or JSON, several documents, lists.
+//! Parses user-written manifests: YAML or JSON, with multiple documents and lists.
 
 use std::fmt;
 
@@ -8,16 +8,16 @@ use serde_json::{Map, Value};
 use crate::place::Place;
 use crate::yaml;
 
-/// The maximum size of a file: a bundle of large definitions has four. Larger files are rejected without being parsed.
+/// The maximum file size. A bundle of large CRDs is about 4 MiB. Larger files are rejected without being parsed.
 const MAX_BYTES: usize = 16 << 20;
 
-/// Parses the documents of a file: YAML separated by `---`, or JSON in a row. Each item of a `List` counts as a document.
-/// The last of several duplicate keys wins, as in kubectl. The error does not contain the file's name.
+/// Parses the documents of a file: YAML separated by `---`, or concatenated JSON. Each item of a `List` counts as a
+/// document. The last of several duplicate keys wins, as in kubectl. The error does not contain the file's name.
 pub fn documents(text: &str) -> Result<Vec<Value>, String> {
     Ok(placed(text)?.into_iter().map(|(value, _)| value).collect())
 }
 
-/// Like `documents`, with the place of each in the file.
+/// Like [`documents`], but also returns the location of each document in the file.
 pub fn placed(text: &str) -> Result<Vec<(Value, Place)>, String> {
     if text.len() > MAX_BYTES {
         return Err(too_large());
@@ -32,14 +32,14 @@ pub fn placed(text: &str) -> Result<Vec<(Value, Place)>, String> {
 /// A document that cannot be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SyntaxError {
-    /// The line in the file, from 1 on.
+    /// The 1-based line in the file.
     pub line: u64,
-    /// What is wrong.
+    /// The error message.
     pub message: String,
 }
 
-/// Like [`placed`], but continues after a document that cannot be parsed. The line of an error counts from the start of
-/// the file, whereas kubectl's messages count from the start of the document.
+/// Like [`located_documents`], but continues after a document that cannot be parsed. The line of an error counts from
+/// the start of the file, whereas kubectl's messages count from the start of the document.
 #[must_use]
 pub fn placed_leniently(text: &str) -> (Vec<(Value, Place)>, Vec<SyntaxError>) {
     if text.len() > MAX_BYTES {
@@ -97,7 +97,7 @@ pub fn parse(text: &str) -> Result<Value, String> {
     })
 }
 
-/// Why a file is not what it is read as, and where.
+/// An error from deserializing a file, with its position.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mistake {
     /// The line and the column, if they are known.
@@ -113,7 +113,7 @@ impl Mistake {
         Self { place: error.location().map(|at| (at.line(), at.column())), text }
     }
 
-    /// Names the file too: `hosts.yaml:3:5: unknown field`.
+    /// Formats the error with a file name: `hosts.yaml:3:5: unknown field`.
     #[must_use]
     pub fn in_file(&self, file: &str) -> String {
         format!("{file}:{}{self}", if self.place.is_some() { "" } else { " " })
@@ -130,19 +130,19 @@ impl fmt::Display for Mistake {
     }
 }
 
-/// Reads a file of Squall's own, such as a scenario, in every form that manifests may have.
+/// Deserializes one of Squall's own files, such as a scenario. Accepts the same syntax as manifests.
 pub fn typed<T: DeserializeOwned>(text: &str) -> Result<T, Mistake> {
     if let Some(text) = comma_too_many(text) {
         return Err(Mistake { place: None, text });
     }
     yaml::read(text).or_else(|error| {
-        // Manifests may also have `3.0` for 3, and a key twice.
+        // Manifests may also contain `3.0` for 3, and duplicate keys.
         let plain = parse(text).ok().and_then(|value| yaml::read(&value.to_string()).ok());
         plain.ok_or_else(|| Mistake::of(&error))
     })
 }
 
-/// Parses what stands between two separators: JSON documents in a row, or one of YAML, which may follow them.
+/// Parses the text between two separators: concatenated JSON documents, one YAML document, or both in that order.
 fn in_a_row(text: &str) -> Result<Vec<Value>, String> {
     if !text.trim_start().starts_with('{') {
         return Ok(vec![parse(text)?]);
@@ -165,7 +165,7 @@ fn in_a_row(text: &str) -> Result<Vec<Value>, String> {
     Ok(values)
 }
 
-/// Parses the rest of a text that is no JSON: it may be YAML, whose objects may begin like those of JSON.
+/// Parses the remaining text after a JSON error. It may be YAML, whose flow mappings also start with `{`.
 fn not_json(text: &str, rest: &str, error: &serde_json::Error) -> Result<Value, String> {
     if let Some(problem) = comma(text, error) {
         return Err(problem);
@@ -174,14 +174,15 @@ fn not_json(text: &str, rest: &str, error: &serde_json::Error) -> Result<Value, 
     parse(rest).map_err(|problem| if is_meant_as_json { format!("json: {error}") } else { problem })
 }
 
-/// Returns what is wrong with a text in JSON that has a comma before the end of a list or an object.
+/// Returns an error message if a JSON text has a trailing comma.
 fn comma_too_many(text: &str) -> Option<String> {
     let is_json = text.trim_start().starts_with('{');
-    // A value that is ignored is not checked for such commas.
+    // Parse into a `Value`, because ignored values are not checked for trailing commas.
     serde_json::from_str::<Value>(text).err().filter(|_| is_json).and_then(|error| comma(text, &error))
 }
 
-/// kubectl refuses such a comma in JSON, though it reads the same as YAML in other files.
+/// Returns kubectl's message if `error` is about a trailing comma. kubectl rejects such a comma in JSON, although it is
+/// valid in YAML.
 fn comma(text: &str, error: &serde_json::Error) -> Option<String> {
     if !error.to_string().starts_with("trailing comma") {
         return None;
@@ -199,7 +200,7 @@ fn comma(text: &str, error: &serde_json::Error) -> Option<String> {
     ))
 }
 
-/// Makes `3.0` the number 3 everywhere.
+/// Converts floats with integer values, such as `3.0`, to integers throughout `value`.
 fn whole_numbers(value: &mut Value) {
     match value {
         Value::Number(number) if number.is_f64() => {
@@ -230,7 +231,7 @@ pub fn to_yaml(value: &Value) -> String {
     yaml::write(value)
 }
 
-/// Returns the sections between the lines that begin with `---`, and an error for each such line that has more on it.
+/// Splits a file at the lines that start with `---`. A separator line with other content yields an error.
 fn sections(text: &str) -> Vec<Result<Section<'_>, SyntaxError>> {
     let mut sections = Vec::new();
     let (mut start, mut position, mut first_line) = (0_usize, 0_usize, 1_u64);
@@ -270,7 +271,7 @@ fn flatten(value: Value, place: &Place, documents: &mut Vec<(Value, Place)>) -> 
     }
 }
 
-/// Gives an item of a `ConfigMapList` its kind, which only the list may name.
+/// Sets the kind of an item of a typed list such as `ConfigMapList`, whose items may omit it.
 fn of_list(mut item: Value, api_version: &str, kind: &str) -> Value {
     if let Some(fields) = item.as_object_mut()
         && !kind.is_empty()
@@ -308,7 +309,7 @@ mod tests {
     use super::*;
     use serde_json::json;
 
-    /// As `sigs.k8s.io/yaml` reads them.
+    /// The expected values are those of `sigs.k8s.io/yaml`.
     #[test]
     fn numbers_are_those_of_yaml_1_1() {
         for (text, expected) in [
@@ -363,7 +364,7 @@ mod tests {
         assert!(documents(&" ".repeat(17 << 20)).is_err());
     }
 
-    /// The result of kubectl for each: the names of the objects, or its message.
+    /// The expected results are those of kubectl: the number of objects, or the start of its message.
     #[test]
     fn documents_are_those_that_kubectl_reads() {
         const A: &str = r#"{"kind": "A", "port": 80.0}"#;

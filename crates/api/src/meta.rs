@@ -8,8 +8,8 @@ use crate::finalizers::Names;
 use crate::kinds::{Kind, OneKind, Scope};
 use crate::{annotations, finalizers, names};
 
-/// The groups whose finalizers may have any name, like those of custom kinds (Kubernetes: the kinds that it validates without
-/// the rules of its core).
+/// The API groups whose finalizers may have any name, as for custom kinds. Kubernetes validates these groups without
+/// its core rules.
 const FREE_GROUPS: [&str; 2] = ["admissionregistration.k8s.io", "apiextensions.k8s.io"];
 
 /// Validates the metadata of an object that is created or changed.
@@ -70,8 +70,7 @@ pub fn validate_update(kind: Kind, new: &ObjectMeta, old: &ObjectMeta) -> Result
     if new.uid.is_empty() || new.uid == old.uid { Ok(()) } else { Err(other_uid(kind, old, &new.uid, &old.uid)) }
 }
 
-/// Returns the error of an update that is meant for an object with another uid than the stored one, which is empty if there
-/// is no object of that name.
+/// Returns the error for an update whose UID differs from the stored UID. `stored` is empty if no object has that name.
 #[must_use]
 pub fn other_uid(kind: Kind, of: &ObjectMeta, requested: &str, stored: &str) -> Error {
     let place = [kind.info().plural, &of.namespace, &of.name].into_iter().filter(|part| !part.is_empty());

@@ -1,4 +1,4 @@
-//! What pods and nodes use, as the API group `metrics.k8s.io` shows it. It is measured, and never stored.
+//! The resource usage of pods and nodes in the `metrics.k8s.io` API. It is measured on request and never stored.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,38 +10,39 @@ use crate::quantity::{self, Milli, Quantity};
 
 /// The API group.
 pub const GROUP: &str = "metrics.k8s.io";
-/// Its version.
+/// The API version.
 pub const VERSION: &str = "v1beta1";
 
-/// What a pod or a node used for some time: a `PodMetrics` names its containers, a `NodeMetrics` has only a sum.
+/// The usage of a pod or node during a time window. A `PodMetrics` lists its containers, and a `NodeMetrics` has only a
+/// total.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Metrics {
     /// The name and the labels of the pod or node.
     pub metadata: ObjectMeta,
     /// The end of the measurement.
     pub timestamp: Time,
-    /// Its length.
+    /// The length of the measurement window.
     #[serde(with = "crate::duration")]
     pub window: Duration,
-    /// What each container of a pod used.
+    /// The usage of each container of a pod.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub containers: Vec<ContainerMetrics>,
-    /// What a node used.
+    /// The usage of a node.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub usage: BTreeMap<String, Quantity>,
 }
 
-/// What a container used.
+/// The usage of a container.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct ContainerMetrics {
-    /// Its name in the pod.
+    /// The container's name.
     pub name: String,
     /// The amounts, by resource.
     pub usage: BTreeMap<String, Quantity>,
 }
 
 impl Metrics {
-    /// Returns how much was used of each resource.
+    /// Returns the total usage of each resource.
     #[must_use]
     pub fn total(&self) -> BTreeMap<&str, Milli> {
         let mut total = BTreeMap::<&str, Milli>::new();

@@ -9,7 +9,7 @@ const LABEL_1035: &str = "[a-z]([-a-z0-9]*[a-z0-9])?";
 const QUALIFIED: &str = "([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9]";
 const VALUE: &str = "(([A-Za-z0-9][-A-Za-z0-9_.]*)?[A-Za-z0-9])?";
 
-/// A rule for names. The function returns the problems of a name; none if it is valid.
+/// A name validator. It returns the problems with a name, or an empty list if the name is valid.
 pub type Rule = fn(&str) -> Vec<String>;
 
 /// The characters of a generated name's random suffix: no vowels, no 0, 1 and 3.
@@ -117,7 +117,7 @@ fn qualified_message(head: &str, tail: &str) -> String {
     )
 }
 
-/// Checks a name that is only a part of a path: those of roles and bindings.
+/// Checks a name that only needs to be a valid URL path segment, as for roles and bindings.
 #[must_use]
 pub fn path_segment(name: &str) -> Vec<String> {
     if [".", ".."].contains(&name) {
@@ -163,7 +163,7 @@ pub fn port_name(name: &str) -> Vec<String> {
     wrong
 }
 
-/// Checks a DNS-1123 subdomain whose parts may also have underscores: the domains of a pod's searches.
+/// Checks a DNS-1123 subdomain that may also contain underscores, as for a pod's search domains.
 #[must_use]
 pub fn dns1123_subdomain_with_underscore(name: &str) -> Vec<String> {
     let is_part = |part: &str| shaped(part.strip_prefix('_').unwrap_or(part), lower, &['-', '_']);

@@ -1,11 +1,11 @@
-//! Which nodes a pod may go to, by its node selector and its required node affinity.
+//! Matches pods to nodes by node selector and required node affinity.
 
 use squall_proto::core::v1::{Node, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, PodSpec};
 
-/// The field of a node that a term can name.
+/// The only node field that `matchFields` supports.
 const NAME: &str = "metadata.name";
 
-/// Whether a pod may go to the node: its node selector matches, and one of its required terms.
+/// Returns whether a pod may run on a node: its node selector and one of its required terms must match.
 #[must_use]
 pub fn allows(spec: &PodSpec, node: &Node) -> bool {
     let selected = spec.node_selector.iter().all(|(key, value)| node.metadata.labels.get(key) == Some(value));
@@ -18,7 +18,7 @@ fn required(spec: &PodSpec) -> Option<&[NodeSelectorTerm]> {
     Some(&selector.node_selector_terms)
 }
 
-/// Whether a node matches a term. One without any requirement matches no node.
+/// Returns whether a node matches a term. An empty term matches no node.
 #[must_use]
 pub fn matches(term: &NodeSelectorTerm, node: &Node) -> bool {
     let empty = term.match_expressions.is_empty() && term.match_fields.is_empty();
@@ -43,7 +43,7 @@ fn holds(requirement: &NodeSelectorRequirement, value: Option<&str>) -> bool {
     }
 }
 
-/// Has the pod go to one node only. That replaces the terms that it required of nodes.
+/// Restricts a pod to one node by replacing its required node affinity terms.
 pub fn pin(spec: &mut PodSpec, node: &str) {
     let name =
         NodeSelectorRequirement { key: NAME.to_owned(), operator: "In".to_owned(), values: vec![node.to_owned()] };
@@ -53,7 +53,7 @@ pub fn pin(spec: &mut PodSpec, node: &str) {
         Some(NodeSelector { node_selector_terms: vec![term] });
 }
 
-/// Returns the name of the only node that the pod can go to, if a term names one.
+/// Returns the node that a pod is pinned to, if a term names exactly one node.
 #[must_use]
 pub fn pinned_to(spec: &PodSpec) -> Option<&str> {
     let mut fields = required(spec)?.iter().flat_map(|term| &term.match_fields);
@@ -64,7 +64,7 @@ pub fn pinned_to(spec: &PodSpec) -> Option<&str> {
     }
 }
 
-/// Returns the names of the only nodes that the pod can go to, if each of its terms names some.
+/// Returns the only nodes that the pod can run on, if every term lists node names.
 #[must_use]
 pub fn named(spec: &PodSpec) -> Option<Vec<&str>> {
     let mut names = Vec::new();

@@ -1,16 +1,16 @@
-//! Where a manifest and its fields stand in a file.
+//! The source locations of manifests and their fields.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
 use crate::yaml;
 
-/// The place of a document in its file.
+/// The location of a document in its file.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Place {
     /// The section of the file between two separators; empty if several documents share it.
     section: Arc<Section>,
-    /// The line on which the section begins, from 1 on.
+    /// The 1-based line on which the section starts.
     first: u64,
     /// The JSON pointer of the document in the section, if it is the item of a list.
     pointer: String,
@@ -32,18 +32,19 @@ impl PartialEq for Section {
 impl Eq for Section {}
 
 impl Place {
-    /// Returns the place of a section that begins on line `first` and contains `documents` documents.
+    /// Returns the location of a section that starts on line `first` and contains `documents` documents.
     pub(crate) fn of(section: &str, first: u64, documents: usize) -> Self {
         let text = if documents == 1 { section.into() } else { "".into() };
         Self { section: Arc::new(Section { text, lines: OnceLock::new() }), first, pointer: String::new() }
     }
 
-    /// The place of an item of a list.
+    /// Returns the location of an item of a list.
     pub(crate) fn item(&self, number: usize) -> Self {
         Self { pointer: format!("{}/items/{number}", self.pointer), ..self.clone() }
     }
 
-    /// Returns the line of a field by its JSON pointer in the document, or that of what it would be in.
+    /// Returns the line of a field, given its JSON pointer in the document. For a missing field, returns the line of
+    /// its nearest ancestor.
     #[must_use]
     pub fn line(&self, field: &str) -> u64 {
         let lines = self.section.lines.get_or_init(|| yaml::lines(&self.section.text));
@@ -59,7 +60,7 @@ impl Place {
         }
     }
 
-    /// The line of the first field. A part may begin with comments.
+    /// Returns the line of the first field, skipping leading comments.
     fn start(&self, lines: &BTreeMap<String, u64>) -> u64 {
         let first = lines.values().min().copied().unwrap_or(1);
         self.first.saturating_add(first).saturating_sub(1)
@@ -95,7 +96,7 @@ mod tests {
         let list = "apiVersion: v1\nkind: List\nitems:\n- kind: Pod\n  apiVersion: v1\n- kind: Secret\n  apiVersion: v1\n  data: {}\n";
         let placed = manifest::placed(list).unwrap();
         assert_eq!(placed.iter().map(|(_, place)| place.line("/data")).collect::<Vec<_>>(), [4, 8]);
-        // Documents of JSON in a row have the place of the first.
+        // Concatenated JSON documents share the location of the first.
         let row = manifest::placed("{\"kind\": \"A\"}\n{\"kind\": \"B\"}\n").unwrap();
         assert_eq!(row[1].1.line("/kind"), 1);
     }

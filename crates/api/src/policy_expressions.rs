@@ -1,54 +1,54 @@
-//! The expressions of admission policies and of webhooks' conditions: the variables that they may use, and what is wrong
-//! with one (Kubernetes: `k8s.io/apiserver/pkg/admission/plugin/cel`).
+//! Compiles and checks the CEL expressions of admission policies and webhook match conditions (Kubernetes:
+//! `k8s.io/apiserver/pkg/admission/plugin/cel`).
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
 
 use crate::cel::{Declaration, Field, ListKind, Program, Shape, Variable};
 
-/// The new object; null for a deletion.
+/// The variable for the new object, which is null on delete.
 pub const OBJECT: &str = "object";
-/// The object as it was; null for a creation.
+/// The variable for the old object, which is null on create.
 pub const OLD_OBJECT: &str = "oldObject";
-/// The request, as webhooks get it, without the objects.
+/// The variable for the admission request, without the objects.
 pub const REQUEST: &str = "request";
-/// The object with the parameters of a policy.
+/// The variable for the parameter object of a policy.
 pub const PARAMS: &str = "params";
-/// The namespace of the object; null for an object without one.
+/// The variable for the object's namespace, which is null for a cluster-scoped object.
 pub const NAMESPACE: &str = "namespaceObject";
-/// The values of the policy's own variables.
+/// The variable that holds the policy's own variables.
 pub const VARIABLES: &str = "variables";
 
-/// The types of the object, of which a mutation makes the fields that it sets: `Object.spec{replicas: 1}`.
+/// The prefix of the types that a mutation uses to build its fields: `Object.spec{replicas: 1}`.
 const OBJECTS: &str = "Object";
 /// The type of the operations of a JSON patch.
 const OPERATIONS: &str = "JSONPatch";
 
-/// The variables that an expression may use beside the objects and the request.
+/// The environment of an expression, which determines the variables available besides the objects and the request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Scope {
-    /// None: a condition of a webhook.
+    /// A webhook match condition, which has no additional variables.
     Webhook,
-    /// Those of a policy, with or without parameters.
+    /// A policy expression.
     Policy {
-        /// Whether the policy names a kind of parameters.
+        /// Whether the policy has a `paramKind`.
         has_params: bool,
     },
 }
 
-/// The type that the value of an expression must have.
+/// The required result type of an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Wanted {
-    /// True or false.
+    /// A boolean.
     Condition,
-    /// A text.
+    /// A string.
     Text,
     /// Any value.
     Any,
 }
 
-/// Returns what is wrong with an expression that is new: its type must be known to be the wanted one. Those of a policy's
-/// own variables are not known here.
+/// Checks a new expression, whose static type must be the expected type. Expressions that use the policy's variables
+/// are exempt, because the types of those variables are unknown here.
 pub fn check(text: &str, scope: Scope, wanted: Wanted) -> Result<(), String> {
     let program = compile(text, scope, wanted)?;
     let (is_right, name) = match wanted {
@@ -63,12 +63,13 @@ pub fn check(text: &str, scope: Scope, wanted: Wanted) -> Result<(), String> {
     }
 }
 
-/// Compiles an expression. The error is the detail of the field's error.
+/// Compiles an expression. The error is the detail text for a field error.
 pub fn compile(text: &str, scope: Scope, wanted: Wanted) -> Result<Program, String> {
     let mut variables = vec![Variable::any(OBJECT), Variable::any(OLD_OBJECT), Variable::of(REQUEST, &ASKED)];
     variables.push(Variable::any(NAMESPACE));
     if wanted != Wanted::Text {
-        // Kubernetes: whoever is refused learns nothing about permissions.
+        // As in Kubernetes, message expressions get no authorizer, so that a rejection reveals nothing about
+        // permissions.
         variables.extend(Variable::authorizer());
     }
     if let Scope::Policy { has_params } = scope {
@@ -85,7 +86,7 @@ pub fn compile(text: &str, scope: Scope, wanted: Wanted) -> Result<Program, Stri
     }
 }
 
-/// The fields of a request.
+/// The type of the `request` variable.
 static ASKED: LazyLock<Arc<Declaration>> = LazyLock::new(|| {
     let text = || declared(Shape::String);
     let list = |of: Arc<Declaration>| declared(Shape::List(of, ListKind::Atomic));
@@ -119,7 +120,7 @@ fn declared(shape: Shape) -> Arc<Declaration> {
 }
 
 fn object<const N: usize>(fields: [(&str, Arc<Declaration>); N]) -> Arc<Declaration> {
-    // `namespace` is a word of the language, and yet these fields have their plain names (Kubernetes).
+    // As in Kubernetes, these field names are not escaped, although `namespace` is a reserved word in CEL.
     let field = |(name, declaration): (&str, _)| (Arc::from(name), Field { name: name.to_owned(), declaration });
     declared(Shape::Object(fields.into_iter().map(field).collect::<BTreeMap<_, _>>()))
 }

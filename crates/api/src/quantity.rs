@@ -1,4 +1,4 @@
-//! Amounts of CPU, memory and the like: `500m`, `1.5Gi`, `2e3`. Compared and added in thousandths of a unit.
+//! Resource quantities such as `500m`, `1.5Gi` and `2e3`. They are compared and added in thousandths of a unit.
 
 pub use squall_proto::resource::Quantity;
 
@@ -8,13 +8,13 @@ pub use squall_proto::resource::Quantity;
 pub struct Milli(pub i128);
 
 impl Milli {
-    /// Returns the sum; the largest or smallest amount there is if that is out of range.
+    /// Returns the saturating sum.
     #[must_use]
     pub const fn plus(self, other: Self) -> Self {
         Self(self.0.saturating_add(other.0))
     }
 
-    /// Returns the difference; the largest or smallest amount there is if that is out of range.
+    /// Returns the saturating difference.
     #[must_use]
     pub const fn minus(self, other: Self) -> Self {
         Self(self.0.saturating_sub(other.0))
@@ -40,7 +40,7 @@ const SUFFIXES: [(&str, u32, u32); 15] = [
     ("u", 0, 3),
 ];
 
-/// Kubernetes' message for what is no quantity.
+/// Kubernetes' message for a malformed quantity.
 pub const SYNTAX: &str = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 
 /// Parses a quantity. `None` if the text is not a quantity.

@@ -1,4 +1,4 @@
-//! Matches ReplicaSets with the versions of a Deployment's template, and defines the annotations that number them.
+//! Matches ReplicaSets to the revisions of a Deployment's template, and defines the revision annotations.
 
 use std::borrow::Borrow;
 
@@ -7,9 +7,9 @@ use squall_proto::core::v1::PodTemplateSpec;
 
 use crate::meta;
 
-/// The annotation with the number of a version, on the Deployment and on its ReplicaSets.
+/// The annotation with the revision number, on a Deployment and on its ReplicaSets.
 pub const REVISION: &str = "deployment.kubernetes.io/revision";
-/// The annotation with the earlier numbers of a ReplicaSet.
+/// The annotation with the earlier revision numbers of a ReplicaSet.
 pub const REVISION_HISTORY: &str = "deployment.kubernetes.io/revision-history";
 /// The annotation with the Deployment's replicas at the time when the ReplicaSet was scaled.
 pub const DESIRED: &str = "deployment.kubernetes.io/desired-replicas";
@@ -27,7 +27,7 @@ pub const OWN_ANNOTATIONS: [&str; 6] = [
     "deprecated.deployment.rollback.to",
 ];
 
-/// Whether two templates are the same, apart from the hash label. Kubernetes: equality decides, never the hash.
+/// Returns whether two templates are equal apart from the hash label. Like Kubernetes, this never compares hashes.
 #[must_use]
 pub fn same_template(one: &PodTemplateSpec, other: &PodTemplateSpec) -> bool {
     without_hash(one) == without_hash(other)

@@ -1,9 +1,9 @@
-//! Guesses which word was meant by one that nobody knows.
+//! Suggests the known word that is closest to a misspelled word.
 
 /// Longer words are not compared.
 const LONGEST: usize = 100;
 
-/// Returns the known word that is nearest to a misspelt one; `None` if all are too far from it to be meant.
+/// Returns the known word that is closest to `word`, or `None` if no word is close enough.
 pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let letters: Vec<char> = word.chars().take(LONGEST.saturating_add(1)).collect();
     let most = match letters.len() {
@@ -25,7 +25,7 @@ pub fn nearest<'a>(word: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         .map(|(_, other)| other)
 }
 
-/// Counts the letters that are missing, too many, wrong or swapped with the next.
+/// Returns the edit distance: the number of inserted, deleted, substituted or transposed letters.
 fn mistakes(one: &[char], other: &[char]) -> usize {
     let more = |count: usize| count.saturating_add(1);
     let mut before: Vec<usize> = Vec::new();

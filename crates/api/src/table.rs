@@ -35,7 +35,7 @@ pub enum Cells {
 }
 
 impl Column {
-    /// Returns the same column with whole numbers as cells.
+    /// Returns the same column with integer cells.
     #[must_use]
     pub const fn integer(self) -> Self {
         Self { cells: Cells::Integers, ..self }
@@ -78,7 +78,7 @@ impl Column {
 /// Returns the definition of a custom kind's column in a `Table`.
 #[must_use]
 pub fn printer_definition(column: &CustomResourceColumnDefinition) -> Value {
-    // Kubernetes: a column without a description has that of its path.
+    // As in Kubernetes, the default description contains the column's path.
     let path = column.json_path.trim_start_matches('.');
     let description = match column.description.as_str() {
         "" => format!("Custom resource definition column (in JSONPath format): .{path}"),
@@ -93,7 +93,7 @@ pub fn printer_definition(column: &CustomResourceColumnDefinition) -> Value {
     })
 }
 
-/// Converts a text to a cell of a custom kind's column of this type. A value that is missing is null.
+/// Converts a text to a cell of a printer column with the given type. An empty text becomes null.
 #[must_use]
 pub fn printer_cell(text: String, of: &str) -> Value {
     match of {

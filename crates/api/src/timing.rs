@@ -1,6 +1,7 @@
-//! Arithmetic on the times and seconds of objects, which come from outside: nothing here can panic or wrap.
+//! Arithmetic on the untrusted times and durations in objects. Nothing here can panic or wrap.
 //!
-//! Seconds in objects are converted to real time: in a cluster with `fast` timing, they last a tenth of a second.
+//! Seconds in objects are converted to real time: in a cluster with `fast` timing, one such second lasts a tenth of a
+//! real second.
 
 use std::ops::Add;
 use std::time::Duration;
@@ -11,33 +12,32 @@ use squall_proto::core::v1::Node;
 /// The node annotation with the divisor of seconds in objects (probe periods, minReadySeconds).
 pub const DIVISOR: &str = "squall.dev/seconds-divided-by";
 
-/// Returns a time later than another one by a number of seconds, or earlier if it is negative; the last or first time
-/// there is if that is out of range.
+/// Adds a signed number of seconds to a time, saturating at the limits of [`Timestamp`].
 #[must_use]
 pub fn shifted(time: Timestamp, seconds: i64) -> Timestamp {
     let limit = if seconds < 0 { Timestamp::MIN } else { Timestamp::MAX };
     time.checked_add(SignedDuration::from_secs(seconds)).unwrap_or(limit)
 }
 
-/// Returns the rest of a span that began at `since`; zero if it is over.
+/// Returns the remaining time of a span that started at `since`, or zero if it is over.
 #[must_use]
 pub fn left(span: Duration, since: Timestamp, now: Timestamp) -> Duration {
     let span = SignedDuration::try_from(span).unwrap_or(SignedDuration::MAX);
     Duration::try_from(span.saturating_sub(now.duration_since(since))).unwrap_or_default()
 }
 
-/// The longest wait that is worth planning.
+/// The maximum wait that is added to an instant.
 const LONGEST_WAIT: Duration = Duration::from_secs(365 * 24 * 3_600);
 
-/// Returns a time of the machine that is later by a wait, at most a year.
+/// Adds `wait`, capped at one year, to an instant of the local clock.
 #[must_use]
-#[expect(clippy::arithmetic_side_effects, reason = "no clock of a machine comes within a year of its end")]
+#[expect(clippy::arithmetic_side_effects, reason = "no system clock is within a year of overflowing")]
 pub fn later<T: Add<Duration, Output = T>>(start: T, wait: Duration) -> T {
     start + wait.min(LONGEST_WAIT)
 }
 
-/// Converts seconds in an object to real time, for a cluster with this node. Nodes without the annotation use real
-/// seconds.
+/// Converts seconds in an object to real time, using the divisor annotation of `node`. Without the annotation, seconds
+/// are real seconds.
 #[must_use]
 pub fn lasts(seconds: i64, node: Option<&Node>) -> Duration {
     let divisor = node.and_then(|node| node.metadata.annotations.get(DIVISOR)).and_then(|text| text.parse().ok());

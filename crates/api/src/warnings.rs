@@ -1,10 +1,10 @@
-//! Warnings: remarks about objects that are valid, in Kubernetes' words.
+//! Warnings about valid objects, with Kubernetes' messages.
 
 use std::net::IpAddr;
 
 use crate::field::Path;
 
-/// How many warnings an object may cause. More would not fit into the head of a response.
+/// The maximum number of warnings for an object. More would not fit into the response headers.
 const MOST: usize = 100;
 
 /// The warnings about an object.
@@ -32,7 +32,7 @@ impl Warnings {
         }
     }
 
-    /// Warns about a range of IPv6 addresses that is not in its canonical form.
+    /// Warns about an IPv6 CIDR that is not in its canonical form.
     pub fn of_range(&mut self, path: &Path, text: &str) {
         let Some((address, length)) = text.split_once('/') else { return };
         if let Some(canonical) = canonical(address).map(|address| format!("{address}/{length}"))
@@ -43,7 +43,7 @@ impl Warnings {
         }
     }
 
-    /// Returns the texts.
+    /// Returns the warning messages.
     #[must_use]
     pub fn into_texts(self) -> Vec<String> {
         self.0

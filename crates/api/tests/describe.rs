@@ -1,6 +1,7 @@
-//! The descriptions of the objects in `describe/objects.yaml`. `UPDATE_EXPECT=1 cargo test` rewrites the expected ones.
+//! Checks the `describe` output for the objects in `describe/objects.yaml`. `UPDATE_EXPECT=1 cargo test` rewrites the
+//! expected output.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
 
 use expect_test::expect_file;
 use jiff::Timestamp;
@@ -10,7 +11,7 @@ use squall_api::{Kind, Object, manifest};
 /// Five minutes after the objects were created.
 const NOW: &str = "2026-11-23T21:35:07Z";
 
-/// Describes the first object of a part; the others are its related objects.
+/// Describes the first object of a section. The other objects are its related objects.
 fn described(part: &str) -> String {
     let mut objects = manifest::documents(part).unwrap().into_iter().map(|json| {
         let word = |field: &str| json[field].as_str().unwrap().to_owned();
@@ -34,7 +35,7 @@ fn described(part: &str) -> String {
     describe(&described, &related, NOW.parse::<Timestamp>().unwrap())
 }
 
-/// Those of StatefulSets, DaemonSets, Jobs and CronJobs are kubectl's own.
+/// The expected output for StatefulSets, DaemonSets, Jobs and CronJobs comes from kubectl.
 #[test]
 fn each_kind_is_described_with_its_related_objects() {
     let parts = include_str!("describe/objects.yaml").split("# == ").skip(1).map(|part| part.split_once('\n').unwrap());

@@ -1,10 +1,10 @@
-//! Rules in CEL, judged as Kubernetes judges them.
+//! Compares CEL validation rules with Kubernetes.
 //!
-//! The table has the answers of Kubernetes' own code (`apiextensions-apiserver` 0.36.3): for a schema with a rule, the errors
-//! of its definition; for a new value and an old one, the errors of the rule. A rule that is too expensive by its estimate is
-//! among them, with the factor. The first line has the schema and the value that most cases share.
+//! The table holds the results of Kubernetes' own code (`apiextensions-apiserver` 0.36.3): the errors of a definition
+//! whose schema has a rule, and the errors of the rule for a new and an old value. It includes rules whose estimated
+//! cost is too high, with the factor. The first line has the schema and the value that most cases share.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
 
 use regex::Regex;
 use serde_json::{Value, json};
@@ -13,13 +13,13 @@ use squall_api::structural::{check_rules, compile, validate};
 
 const CASES: &str = include_str!("expressions.jsonl");
 
-/// The errors, without what is another one each time, or the parser's own.
+/// Normalizes an error by removing generated names and parser-specific text.
 fn comparable(text: &str) -> String {
     let replaced =
         |text: &str, pattern: &str, with: &str| Regex::new(pattern).unwrap().replace_all(text, with).into_owned();
     let text = replaced(text, r"selfType\d+(\.@?[\w@]+)*", "object");
     let text = text.replace("\\u003c", "<").replace("\\u003e", ">").replace("\\u0026", "&");
-    // The rest of a text that is no expression is a matter of the parser.
+    // The details of a syntax error depend on the parser.
     replaced(&text, r"(?s)Syntax error: .*", "Syntax error")
 }
 
@@ -36,7 +36,7 @@ fn ours(errors: &Errors) -> Vec<String> {
     texts
 }
 
-/// Returns a case in full: most are one rule for the same schema and the same value.
+/// Expands a case. Most cases give only a rule and use the common schema and value.
 fn whole(case: &Value, common: &Value) -> Value {
     let mut case = case.clone();
     if let Some(rule) = case.get("rule").cloned() {

@@ -1,6 +1,6 @@
 //! Converts every kind, with every field set, through all its forms: YAML, type, protobuf, type, JSON.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
 
 use serde_json::{Map, Value, json};
 use squall_api::decode::{FieldValidation, from_json};
@@ -58,13 +58,13 @@ impl Filler {
             ValueKind::Bytes => json!("AAEC/w=="),
             ValueKind::Message(index) if MESSAGES[index].custom_json => self.custom(MESSAGES[index].name)?,
             ValueKind::Message(_) if depth >= MAX_DEPTH => return None,
-            // A schema has schemas within it, each of which has.
+            // Stop at recursive messages, such as schemas within a schema.
             ValueKind::Message(index) if self.within.contains(&index) => return None,
             ValueKind::Message(index) => {
                 self.within.push(index);
                 let mut object = self.object(&MESSAGES[index], depth + 1);
                 self.within.pop();
-                // An object within another one says its kind.
+                // An embedded object includes its kind.
                 if let Some(kept) = KEPT.iter().find(|kept| kept.message == index) {
                     object.insert("apiVersion".to_owned(), kept.api_version().into());
                     object.insert("kind".to_owned(), kept.kind.into());
@@ -157,7 +157,7 @@ fn differences(path: &str, expected: &Value, got: &Value) -> Vec<(String, Value,
     }
 }
 
-/// Found by fuzzing: a fraction of a second counted backwards before 1970.
+/// Regression test from fuzzing: fractional seconds before 1970 must not count backwards.
 #[test]
 fn times_before_1970_read_back() {
     for time in ["0026-11-30T15:36:18.397780Z", "1969-12-31T23:59:59.999999Z", "1970-01-01T00:00:00.000001Z"] {
@@ -168,7 +168,7 @@ fn times_before_1970_read_back() {
     }
 }
 
-/// Found by fuzzing: a time of whole seconds kept a fraction that its JSON does not have.
+/// Regression test from fuzzing: a `Time` must not keep a fraction that its JSON lacks.
 #[test]
 fn fractions_of_whole_seconds_are_dropped() {
     let json = json!({"metadata": {"name": "a", "creationTimestamp": "2026-11-30T15:36:18.397780Z"}});
@@ -191,7 +191,7 @@ fn pointers(json: &Value, at: &str, found: &mut Vec<String>) {
     }
 }
 
-/// A document with every field of a kind, not very deep.
+/// Returns a document with every field of a kind, to a small depth.
 fn every_field(kind: Kind) -> Value {
     let mut filler = Filler { count: 0, filled: 0, within: Vec::new() };
     Value::Object(filler.object(Message::find(kind.info().message).unwrap(), MAX_DEPTH - 3))
@@ -214,7 +214,7 @@ fn a_null_may_stand_in_every_place_and_an_error_names_its_field() {
             if let Err(error) = with(Value::Null) {
                 panic!("null at {pointer} of a {kind:?}: {error}");
             }
-            // Nothing has this type.
+            // No field has this type.
             if let Err(error) = with(json!([[true]])) {
                 errors += 1;
                 let mut steps = pointer.rsplit('/').map(|step| step.replace("~1", "/"));
@@ -223,5 +223,5 @@ fn a_null_may_stand_in_every_place_and_an_error_names_its_field() {
             }
         }
     }
-    assert!(places > 1_000 && errors > places / 2, "only {places} places and {errors} errors");
+    assert!(places > 1_000 && errors > places / 2, "only {places} fields and {errors} errors");
 }

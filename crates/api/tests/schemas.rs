@@ -1,9 +1,9 @@
-//! Schemas and definitions of custom kinds, judged as Kubernetes judges them.
+//! Compares the validation of CRDs and their schemas with Kubernetes.
 //!
-//! The table has the answers of Kubernetes' own code (`apiextensions-apiserver` 0.36.3): for a schema or a definition,
-//! its errors; for a value, the fields that are pruned, the value that is stored, and its errors.
+//! The table holds the results of Kubernetes' own code (`apiextensions-apiserver` 0.36.3). For a schema or definition,
+//! it has the errors. For a value, it has the pruned fields, the stored value and the errors.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
 
 use serde_json::{Value, json};
 use squall_api::Object;
@@ -19,8 +19,8 @@ fn sorted(errors: &Errors) -> Vec<String> {
     texts
 }
 
-/// Kubernetes' errors, as far as we say the same: it prints whole versions, its parser of regular expressions has words of
-/// its own, and it repeats itself.
+/// Normalizes Kubernetes' errors where Squall differs on purpose: Kubernetes prints whole versions, has its own regular
+/// expression messages, and repeats errors.
 fn texts(value: &Value) -> Vec<String> {
     let mut texts: Vec<String> =
         value.as_array().into_iter().flatten().map(|text| comparable(text.as_str().unwrap())).collect();
@@ -44,7 +44,7 @@ fn comparable(text: &str) -> String {
     }
 }
 
-/// The errors of a definition that has this schema, or this spec.
+/// Returns the errors of a definition with the case's schema or spec.
 fn of_definition(case: &Value) -> Vec<String> {
     let mut spec = json!({"group": "example.com", "scope": "Namespaced",
         "names": {"plural": "widgets", "kind": "Widget"}});
@@ -67,7 +67,7 @@ fn of_definition(case: &Value) -> Vec<String> {
     sorted(&errors)
 }
 
-/// The stored form of a value, the fields that are pruned, and the errors.
+/// Returns the stored value, the pruned fields and the errors for the case's value.
 fn of_value(case: &Value) -> (Value, Vec<String>, Vec<String>) {
     let schema = compile(&serde_json::from_value(case["schema"].clone()).unwrap()).unwrap();
     let prepared = |value: &Value| {

@@ -1,7 +1,7 @@
-//! Plays the table of valid and faulty objects (`tests/validation`). Each case has the answer of Kubernetes 1.36.3, which
-//! was asked for it.
+//! Runs the table of valid and invalid objects in `tests/validation`. Each case has the response recorded from
+//! Kubernetes 1.36.3.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "tests may panic")]
 
 use std::path::Path;
 
@@ -10,7 +10,7 @@ use squall_api::decode::{FieldValidation, from_json};
 use squall_api::field::Errors;
 use squall_api::{Kind, Object, manifest, meta};
 
-/// Builds the object of a case, or the one before its change.
+/// Builds the new or old object of a case.
 fn object(kind: Kind, parts: &Map<String, Value>) -> Object {
     let mut metadata = json!({"name": "x"});
     if kind.info().is_namespaced() {
@@ -30,7 +30,7 @@ fn object(kind: Kind, parts: &Map<String, Value>) -> Object {
     object
 }
 
-/// An object with its defaults, and the words of the server about it.
+/// A defaulted object with its validation errors and warnings.
 struct Played {
     object: Object,
     errors: Vec<String>,
@@ -52,14 +52,14 @@ fn play(kind: Kind, case: &Map<String, Value>) -> Played {
         new.validate_update(old, &mut errors);
     }
     let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
-    // Only a valid object is stored, and commented.
+    // Only a valid object is stored and gets warnings.
     let mut warnings = if errors.is_empty() { new.warnings(old.as_ref()) } else { Vec::new() };
-    // Kubernetes has a controller for everything.
+    // Drop Squall's warning about missing controllers, which Kubernetes does not have.
     warnings.retain(|warning| !warning.starts_with("Squall only keeps"));
     Played { object: defaulted, errors, warnings }
 }
 
-/// Compares a case with what it should be: its errors, or the object with its defaults.
+/// Compares a case with its expected errors, warnings and defaults. Returns the first mismatch.
 fn compare(kind: Kind, case: &Map<String, Value>) -> Option<String> {
     let name = &case["case"];
     let Played { object, errors, warnings } = play(kind, case);

@@ -235,7 +235,7 @@ impl Client {
             }
             Err(_) => {
                 self.endpoints.leave(place);
-                Err(unreachable(&self.endpoints(), &Status::deadline_exceeded("no response before the deadline")))
+                Err(unreachable(&self.endpoints(), &Status::deadline_exceeded("no response in time")))
             }
         }
     }

@@ -5,7 +5,7 @@ use tonic::{Code, Status};
 use crate::error::Error;
 
 pub fn no_answer() -> Status {
-    Status::deadline_exceeded("no response before the deadline")
+    Status::deadline_exceeded("no response in time")
 }
 
 /// Returns whether a status comes from the connection. A status from an apiserver's handler always has details.

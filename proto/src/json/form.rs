@@ -1,18 +1,18 @@
-//! The form in which Go writes an object: which fields are there although they are empty, and which are not.
+//! Normalizes JSON to the form that Go serializes, which includes some empty fields and omits others.
 
 use serde_json::Value;
 
 use super::{Fields, special};
 use crate::schema::{Field, KEPT, Kind, MESSAGES, Message, Shape};
 
-/// How many JSON objects an object may have in it.
+/// The maximum number of JSON objects within an object.
 pub const MAX_OBJECTS: usize = 100_000;
 
-/// Refuses values with too many objects in them: an empty object of two bytes takes much room once it has its type, or all
-/// that Go writes.
+/// Rejects values that contain too many objects. A two-byte `{}` can take much more memory once it is typed or
+/// normalized.
 pub fn check_objects<'a>(values: impl IntoIterator<Item = &'a Value>) -> Result<(), String> {
     if values.into_iter().map(objects_in).fold(0, usize::saturating_add) > MAX_OBJECTS {
-        return Err(format!("it must have at most {MAX_OBJECTS} objects in it"));
+        return Err(format!("must contain at most {MAX_OBJECTS} objects"));
     }
     Ok(())
 }
@@ -25,8 +25,8 @@ fn objects_in(json: &Value) -> usize {
     }
 }
 
-/// Brings the fields of an object, without its metadata, into Go's form, and drops those that the schema does not know.
-/// The values must be of the schema's types; the error names one that is not.
+/// Normalizes the fields of an object to Go's form, and drops the metadata and unknown fields. The error names a value
+/// that does not have the schema's type.
 pub fn tidy(fields: &mut Fields, message: &'static Message) -> Result<(), String> {
     check_objects(fields.values())?;
     tidy_message(fields, message)?;
@@ -54,7 +54,7 @@ fn tidy_known(fields: &mut Fields, message: &'static Message) -> Result<(), Stri
     Ok(())
 }
 
-/// Returns the value as Go writes it; `None` if Go leaves it out.
+/// Returns the value as Go serializes it, or `None` if Go omits it.
 fn tidied(value: Value, field: &'static Field) -> Result<Option<Value>, String> {
     let nothing = field.required.then_some(Value::Null);
     Ok(match (field.shape, value) {
@@ -76,7 +76,7 @@ fn tidied(value: Value, field: &'static Field) -> Result<Option<Value>, String> 
     })
 }
 
-/// Whether Go leaves out an empty value: scalars and times, but no structs.
+/// Returns whether Go omits a value: empty scalars and times are omitted, but structs are not.
 fn is_omitted(value: &Value, kind: Kind) -> bool {
     match kind {
         Kind::Message(index) => special::is_time(&MESSAGES[index]) && value.is_null(),
@@ -88,7 +88,7 @@ fn is_omitted(value: &Value, kind: Kind) -> bool {
     }
 }
 
-/// Returns the value of a field that is no pointer and was left out.
+/// Returns the zero value of a non-pointer field.
 fn zero(kind: Kind) -> Result<Value, String> {
     Ok(match kind {
         Kind::String | Kind::Bytes => "".into(),
@@ -105,15 +105,15 @@ fn tidy_value(value: Value, kind: Kind) -> Result<Value, String> {
     let Kind::Message(index) = kind else { return Ok(value) };
     let message = &MESSAGES[index];
     if message.custom_json {
-        // A time or a quantity may be written in many ways.
+        // A time or quantity has many spellings, so convert it to the canonical one.
         return match special::to_protobuf(message, &value) {
             Some(bytes) => special::from_protobuf(message, &bytes?).unwrap_or(Ok(value)),
             None => Ok(value),
         };
     }
-    let Value::Object(mut fields) = value else { return Err(format!("{value} is no object")) };
+    let Value::Object(mut fields) = value else { return Err(format!("{value} is not an object")) };
     tidy_message(&mut fields, message)?;
-    // An object within another one says its kind, such as a claim in a StatefulSet.
+    // An embedded object, such as a claim template in a StatefulSet, includes its kind.
     if let Some(kept) = KEPT.iter().find(|kept| kept.message == index) {
         fields.insert("apiVersion".to_owned(), kept.api_version().into());
         fields.insert("kind".to_owned(), kept.kind.into());

@@ -1,5 +1,5 @@
-//! JSON as Kubernetes has it, by the schema: `read` turns it into protobuf and `write` turns protobuf into it. So a message
-//! needs no code of its own for its JSON, whether it has a Rust type or not.
+//! Schema-driven conversion between Kubernetes JSON and protobuf. `read` converts JSON to protobuf, and `write`
+//! converts protobuf to JSON. A message therefore needs no JSON code of its own, and need not have a Rust type.
 
 mod form;
 mod raw;

@@ -1,4 +1,4 @@
-//! JSON that protobuf keeps as it is.
+//! Raw JSON that is stored in protobuf as uninterpreted bytes.
 
 use serde::de::Error as _;
 use serde::{Deserialize, Deserializer};

@@ -8,7 +8,8 @@ use serde_json::Value;
 use super::{Fields, special};
 use crate::schema::{Field, Kind, MESSAGES, Message, Shape};
 
-/// Encodes the fields of an object, in Go's form (see [`super::tidy`]). The error names the field that does not fit.
+/// Encodes the fields of an object, which must be in Go's form (see [`super::normalize`]). The error names the field
+/// that has the wrong type.
 pub fn to_protobuf(fields: &Fields, message: &'static Message) -> Result<Vec<u8>, String> {
     let mut out = Vec::new();
     write_fields(fields, message, &mut out)?;
@@ -45,7 +46,7 @@ fn write_field(field: &'static Field, value: &Value, out: &mut Vec<u8>) -> Resul
             write_bytes(field.number, &entry, out);
             Ok(())
         }),
-        (Shape::List | Shape::Map, _) => Err("neither a list nor a map".to_owned()),
+        (Shape::List | Shape::Map, _) => Err("expected a list or a map".to_owned()),
     }
 }
 
@@ -58,7 +59,7 @@ fn write_value(number: u32, kind: Kind, value: &Value, out: &mut Vec<u8>) -> Res
         (Kind::Bool, Value::Bool(value)) => write_number(number, u64::from(*value), out),
         (Kind::Int32 | Kind::Int64, Value::Number(value)) => {
             let fits = |value: &i64| kind == Kind::Int64 || i32::try_from(*value).is_ok();
-            let value = value.as_i64().filter(fits).ok_or_else(|| format!("{value} is no such integer"))?;
+            let value = value.as_i64().filter(fits).ok_or_else(|| format!("{value} is not an integer in the field's range"))?;
             write_number(number, value.cast_unsigned(), out);
         }
         (Kind::Double, Value::Number(value)) => {
@@ -66,30 +67,30 @@ fn write_value(number: u32, kind: Kind, value: &Value, out: &mut Vec<u8>) -> Res
             out.extend_from_slice(&value.as_f64().unwrap_or_default().to_le_bytes());
         }
         (Kind::Message(index), value) => write_bytes(number, &message_bytes(&MESSAGES[index], value)?, out),
-        (_, value) => return Err(format!("{value} is of another type")),
+        (_, value) => return Err(format!("{value} has the wrong type")),
     }
     Ok(())
 }
 
-/// Encodes a message. The error names the field that does not fit.
+/// Encodes a message. The error names the field that has the wrong type.
 pub fn message_bytes(message: &'static Message, value: &Value) -> Result<Vec<u8>, String> {
     match value {
         value if message.custom_json => {
             special::to_protobuf(message, value).unwrap_or_else(|| special_bytes(message, value))
         }
         Value::Object(fields) => to_protobuf(fields, message),
-        other => Err(format!("{other} is no object")),
+        other => Err(format!("{other} is not an object")),
     }
 }
 
-/// Encodes a message that has one of several forms.
+/// Encodes a message that has one of several JSON forms.
 fn special_bytes(message: &'static Message, value: &Value) -> Result<Vec<u8>, String> {
     let mut out = Vec::new();
     if value.is_null() {
         return Ok(out);
     }
     let form = special::form_of(message, value)?;
-    // A schema for what else there may be allows it.
+    // A schema in `JSONSchemaPropsOrBool` implies `allows: true`.
     if let Some(allows) = message.fields.iter().find(|field| field.kind == Kind::Bool && !value.is_boolean()) {
         write_number(allows.number, 1, &mut out);
     }
@@ -97,7 +98,7 @@ fn special_bytes(message: &'static Message, value: &Value) -> Result<Vec<u8>, St
     Ok(out)
 }
 
-/// Decodes bytes in their JSON form.
+/// Decodes the base64 JSON form of bytes.
 pub fn from_base64(text: &str) -> Result<Vec<u8>, String> {
     STANDARD.decode(text).map_err(|error| format!("illegal base64 data: {error}"))
 }

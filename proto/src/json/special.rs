@@ -1,4 +1,5 @@
-//! Messages whose JSON is no object with their fields: a time and a quantity are strings, and a schema may be a list.
+//! Messages whose JSON is not an object of their fields. For example, times and quantities are strings, and a schema
+//! may be a list.
 
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -11,7 +12,7 @@ use crate::resource::Quantity;
 use crate::runtime::RawExtension;
 use crate::schema::{Field, Kind, Message, Shape};
 
-/// Converts a value to protobuf. `None` if the message is one of several forms (see [`form_of`]).
+/// Converts a value to protobuf. Returns `None` if the message has several JSON forms (see [`form_of`]).
 pub fn to_protobuf(message: &Message, value: &Value) -> Option<Result<Vec<u8>, String>> {
     fn encoded<T: prost::Message + DeserializeOwned>(value: &Value) -> Result<Vec<u8>, String> {
         T::deserialize(value).map(|value| value.encode_to_vec()).map_err(|error| error.to_string())
@@ -28,7 +29,8 @@ pub fn to_protobuf(message: &Message, value: &Value) -> Option<Result<Vec<u8>, S
     })
 }
 
-/// Converts protobuf to JSON. `None` if the message is one of several forms: its last field that is there.
+/// Converts protobuf to JSON. Returns `None` if the message has several JSON forms, in which case its last set field is
+/// its value.
 pub fn from_protobuf(message: &Message, bytes: &[u8]) -> Option<Result<Value, String>> {
     fn decoded<T: prost::Message + Default + Serialize>(bytes: &[u8]) -> Result<Value, String> {
         let value = T::decode(bytes).map_err(|error| error.to_string())?;
@@ -46,8 +48,8 @@ pub fn from_protobuf(message: &Message, bytes: &[u8]) -> Option<Result<Value, St
     })
 }
 
-/// Returns the field of a message of several forms that a value is for: a schema or a list of names, a schema or whether
-/// anything is allowed, or just a list.
+/// Returns the field that holds `value` in a message with several JSON forms, such as a schema or a list of names, a
+/// schema or a boolean, or a plain list.
 pub fn form_of(message: &'static Message, value: &Value) -> Result<&'static Field, String> {
     let fits = |field: &&Field| match value {
         Value::Array(_) => field.shape == Shape::List,
@@ -57,11 +59,11 @@ pub fn form_of(message: &'static Message, value: &Value) -> Result<&'static Fiel
     };
     message.fields.iter().find(fits).ok_or_else(|| match message.name {
         "apiextensions.v1.JSONSchemaPropsOrBool" => "boolean or JSON schema expected".to_owned(),
-        _ => format!("{value} is of another type"),
+        _ => format!("{value} has the wrong type"),
     })
 }
 
-/// Whether a message is a time, which Go leaves out if it is zero.
+/// Returns whether a message is a time, which Go omits if it is zero.
 pub fn is_time(message: &Message) -> bool {
     matches!(message.name, "meta.v1.Time" | "meta.v1.MicroTime")
 }

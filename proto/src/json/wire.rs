@@ -1,31 +1,31 @@
-//! Values as they are on the wire, in the order of their message's fields.
+//! Decodes raw protobuf values and sorts them by the schema's field order.
 
 use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 
 use crate::schema::{Kind, Message, Shape};
 
-/// A value as it is on the wire.
+/// A raw protobuf value.
 #[derive(Clone, Copy)]
 pub enum Wire<'a> {
     /// A varint, or eight bytes.
     Number(u64),
-    /// Everything of some length.
+    /// A length-delimited value.
     Bytes(&'a [u8]),
 }
 
 impl<'a> Wire<'a> {
-    /// Reads the next value. `None` if its type is one that no API message has.
+    /// Reads the next value. Returns `None` for a wire type that no API message uses.
     fn next(number: u32, wire: WireType, bytes: &mut &'a [u8]) -> Result<Option<Self>, String> {
         Ok(Some(match wire {
             WireType::Varint => Self::Number(decode_varint(bytes).map_err(text)?),
             WireType::SixtyFourBit => {
-                let (value, rest) = bytes.split_first_chunk::<8>().ok_or("a number is cut off")?;
+                let (value, rest) = bytes.split_first_chunk::<8>().ok_or("truncated number")?;
                 *bytes = rest;
                 Self::Number(u64::from_le_bytes(*value))
             }
             WireType::LengthDelimited => {
                 let length = usize::try_from(decode_varint(bytes).map_err(text)?).map_err(text)?;
-                let (value, rest) = bytes.split_at_checked(length).ok_or("a field is cut off")?;
+                let (value, rest) = bytes.split_at_checked(length).ok_or("truncated field")?;
                 *bytes = rest;
                 Self::Bytes(value)
             }
@@ -36,7 +36,7 @@ impl<'a> Wire<'a> {
         }))
     }
 
-    /// Returns the value that stands for nothing of a kind.
+    /// Returns the zero value of a kind.
     pub const fn nothing(kind: Kind) -> Self {
         match kind {
             Kind::Bool | Kind::Int32 | Kind::Int64 | Kind::Double => Self::Number(0),
@@ -49,12 +49,12 @@ fn text(error: impl std::fmt::Display) -> String {
     error.to_string()
 }
 
-/// Returns the values of a message with the places of their fields in the schema, in the order of these. The pieces of a
-/// message that was sent in several are joined, as protobuf has it.
+/// Returns the values of a message, each with the index of its field in the schema, sorted by that index. As protobuf
+/// requires, a message that was sent in several pieces is merged.
 pub fn values<'a>(pieces: &[Wire<'a>], message: &'static Message) -> Result<Vec<(usize, Wire<'a>)>, String> {
     let mut found = Vec::with_capacity(message.fields.len());
     for piece in pieces {
-        let Wire::Bytes(mut bytes) = *piece else { return Err("a number instead of a message".to_owned()) };
+        let Wire::Bytes(mut bytes) = *piece else { return Err("expected a message, found a number".to_owned()) };
         while !bytes.is_empty() {
             let (number, wire) = decode_key(&mut bytes).map_err(text)?;
             let value = Wire::next(number, wire, &mut bytes)?;
@@ -64,19 +64,19 @@ pub fn values<'a>(pieces: &[Wire<'a>], message: &'static Message) -> Result<Vec<
             }
         }
     }
-    // A field mostly has the number of its place.
+    // Field numbers usually follow the schema's order, so this is mostly sorted already.
     found.sort_by_key(|(place, _)| *place);
     Ok(found)
 }
 
-/// Adds a value, or those of a packed list.
+/// Adds a value, or all values of a packed list.
 fn add<'a>(
     value: Wire<'a>,
     place: usize,
     message: &'static Message,
     found: &mut Vec<(usize, Wire<'a>)>,
 ) -> Result<(), String> {
-    let field = message.fields.get(place).ok_or("a field without a place")?;
+    let field = message.fields.get(place).ok_or("field index out of range")?;
     match (field.shape, field.kind, value) {
         (Shape::List, Kind::Bool | Kind::Int32 | Kind::Int64, Wire::Bytes(mut packed)) => {
             while !packed.is_empty() {
@@ -88,9 +88,9 @@ fn add<'a>(
     Ok(())
 }
 
-/// Returns the key and the value of an entry of a map. Either may be missing, and is empty then.
+/// Returns the key and value of a map entry. A missing key or value is empty.
 pub fn entry<'a>(kind: Kind, entry: Wire<'a>) -> Result<(&'a str, Wire<'a>), String> {
-    let Wire::Bytes(mut entry) = entry else { return Err("a number instead of an entry".to_owned()) };
+    let Wire::Bytes(mut entry) = entry else { return Err("expected a map entry, found a number".to_owned()) };
     let (mut key, mut value) = ("", Wire::nothing(kind));
     while !entry.is_empty() {
         let (number, wire) = decode_key(&mut entry).map_err(text)?;

@@ -10,28 +10,28 @@ use super::special::{self, is_time};
 use super::wire::{Wire, entry, values};
 use crate::schema::{Field, Kind, MESSAGES, Message, Shape};
 
-/// The field of an object's metadata.
+/// The field number of an object's metadata.
 const METADATA: u32 = 1;
-/// Beyond this, a number need not be exact.
+/// The bound (2^53) below which an `f64` represents every integer exactly.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
 /// Which fields are written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Extent {
-    /// Those that Go writes: some also if they are empty, and others not.
+    /// The fields that Go serializes, which include some empty fields.
     Whole,
-    /// Those that are there.
+    /// Only the fields that are present in the protobuf.
     Sent,
 }
 
-/// A message in protobuf, which serde writes as JSON in the order of the schema.
+/// A protobuf message that serializes as JSON, with its fields in schema order.
 pub struct Shown<'a> {
     message: &'static Message,
     pieces: Vec<Wire<'a>>,
     extent: Extent,
 }
 
-/// Returns the fields of an object but its metadata, in Go's form.
+/// Returns the fields of an object except its metadata, in Go's form.
 pub fn from_protobuf(bytes: &[u8], message: &'static Message) -> Result<Fields, String> {
     let mut fields = Fields::new();
     for part in Shown::new(message, bytes, Extent::Sent).parts()? {
@@ -59,13 +59,13 @@ struct One<'a> {
 }
 
 impl<'a> Shown<'a> {
-    /// A message and its bytes.
+    /// Wraps the encoded bytes of a message.
     #[must_use]
     pub fn new(message: &'static Message, bytes: &'a [u8], extent: Extent) -> Self {
         Self { message, pieces: vec![Wire::Bytes(bytes)], extent }
     }
 
-    /// Returns the fields that are written, in the order of the schema; those of inlined messages in their place.
+    /// Returns the fields to write in schema order, with the fields of inlined messages expanded in place.
     fn parts(&self) -> Result<Vec<Part<'a>>, String> {
         let mut parts = Vec::with_capacity(self.message.fields.len());
         let found = values(&self.pieces, self.message)?;
@@ -86,7 +86,7 @@ impl<'a> Shown<'a> {
         Ok(parts)
     }
 
-    /// Writes a message whose JSON is no object with its fields.
+    /// Writes a message that has a custom JSON form.
     fn write_special<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let last = match self.pieces.last() {
             Some(Wire::Bytes(bytes)) => *bytes,
@@ -117,8 +117,8 @@ impl Serialize for Shown<'_> {
 }
 
 impl Part<'_> {
-    /// Whether the field is not written: Go's `omitempty` and `omitzero` leave out empty scalars, lists, maps and times, but
-    /// no structs.
+    /// Returns whether the field is omitted. Go's `omitempty` and `omitzero` omit empty scalars, lists, maps and times,
+    /// but not structs.
     fn is_left_out(&self) -> bool {
         let Field { kind, shape, pointer, required, .. } = *self.field;
         if self.extent == Extent::Sent || required {
@@ -129,7 +129,7 @@ impl Part<'_> {
             (_, Kind::Message(index)) if is_plain && !is_time(&MESSAGES[index]) => false,
             (None, _) => true,
             (Some(Wire::Bytes(bytes)), _) => is_plain && bytes.is_empty(),
-            // The negative zero is one, too.
+            // Negative zero also counts as zero.
             (Some(Wire::Number(bits)), Kind::Double) => is_plain && f64::from_bits(*bits) == 0.0,
             (Some(Wire::Number(number)), _) => is_plain && *number == 0,
         }
@@ -156,7 +156,7 @@ impl Serialize for Part<'_> {
         let Field { kind, shape, .. } = *self.field;
         match shape {
             Shape::Single => self.write_single(serializer),
-            // Go's nil slice. The items of a list of objects are never nil.
+            // Go writes a nil slice as null, but the `items` of a list object are never nil.
             Shape::List if self.values.is_empty() && self.field.json != "items" => serializer.serialize_none(),
             Shape::List => {
                 serializer.collect_seq(self.values.iter().map(|value| One { kind, value: *value, extent: self.extent }))
@@ -186,15 +186,15 @@ impl Serialize for One<'_> {
             (Kind::Message(index), value) => {
                 Shown { message: &MESSAGES[index], pieces: vec![value], extent: self.extent }.serialize(serializer)
             }
-            _ => Err(S::Error::custom("a value of another type")),
+            _ => Err(S::Error::custom("the wire type does not match the field's type")),
         }
     }
 }
 
-/// Writes a number without a fraction as Go does.
+/// Writes a float like Go, which omits the fraction of an integer value.
 fn write_float<S: Serializer>(number: f64, serializer: S) -> Result<S::Ok, S::Error> {
     if !number.is_finite() {
-        return Err(S::Error::custom("a number that JSON does not have"));
+        return Err(S::Error::custom("JSON cannot represent a non-finite number"));
     }
     if number.fract() == 0.0 && number.abs() < EXACT {
         #[expect(clippy::cast_possible_truncation, reason = "the number is whole and within the range")]

@@ -1,6 +1,5 @@
-//! Later releases have to understand what earlier ones said over the wire and wrote to disk: the calls, the
-//! messages and their fields, in `tests/fixtures/releases`. With `SQUALL_RELEASE=NAME`, the test writes those of this
-//! release.
+//! Checks that this release understands the RPCs, messages and fields that earlier releases sent or stored, as listed
+//! in `tests/fixtures/releases`. With `SQUALL_RELEASE=NAME`, the test writes the list for this release.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -10,10 +9,11 @@ use prost_reflect::{Cardinality, DescriptorPool, FieldDescriptor, Kind, MethodDe
 use super::{OWN, load};
 
 const LISTS: &str = "../tests/fixtures/releases";
-/// The packages that programs of others speak, or that are stored. The others are between processes of one release.
+/// The packages that external programs use or that are stored. The others are used only between processes of one
+/// release.
 const KEPT: [&str; 4] = ["squall.admin.", "squall.api.", "squall.journal.", "squall.raft."];
 
-/// `3=name:string`, with a star for a field that may be there several times.
+/// Formats a field as `3=name:string`, with a `*` if it is repeated.
 fn field(field: &FieldDescriptor) -> String {
     let kind = match field.kind() {
         Kind::Message(_) => "message".to_owned(),
@@ -31,7 +31,7 @@ fn call(method: &MethodDescriptor) -> Vec<String> {
     words.chain(streamed(method.is_server_streaming())).chain([output]).collect()
 }
 
-/// Each message with its fields, and each call with its messages.
+/// Returns each message with its fields, and each RPC with its messages.
 fn offered(pool: &DescriptorPool) -> BTreeMap<String, BTreeSet<String>> {
     let messages = pool
         .all_messages()
@@ -70,5 +70,5 @@ fn what_earlier_releases_said_and_stored_is_understood() {
             assert!(missing.is_empty(), "in {release}, {name} had {missing:?}; it has {known:?}");
         }
     }
-    assert!(releases >= 2, "the lists are gone");
+    assert!(releases >= 2, "the release lists are missing");
 }

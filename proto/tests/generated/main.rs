@@ -1,8 +1,8 @@
-//! Generates the Rust code for `proto/`: types with prost, and a static description of every message (`schema`), from which
-//! its JSON, strict validation and patches follow. The code is kept in `src/generated`, so that nobody who builds Squall has
-//! to build what generates it. This test holds that it is up to date; `UPDATE_EXPECT=1` writes it anew.
+//! Generates the Rust code for `proto/`: the prost types, and a static description of every message (`schema`) that
+//! drives JSON, strict validation and patches. The code is checked in under `src/generated`, so that building Squall
+//! does not require the generator. This test checks that it is up to date, and `UPDATE_EXPECT=1` regenerates it.
 
-#![expect(clippy::expect_used, clippy::panic, reason = "a test ends where it fails")]
+#![expect(clippy::expect_used, clippy::panic, reason = "tests may panic")]
 
 mod earlier;
 mod rules;
@@ -36,12 +36,13 @@ const KUBERNETES: [&str; 15] = [
     "runtime",
     "time",
 ];
-/// The folder of the kinds that are described by data, a file for each. Messages have Rust types only in the files of kinds
-/// that controllers here read.
+/// The directory of the schema-defined kinds, with one file per kind. Only the kinds that Squall's controllers use get
+/// Rust types.
 const KEPT: &str = "kept/";
 const OWN: [&str; 8] = ["admin.v1", "api.v1", "cri.v1", "faults.v1", "journal.v1", "node.v1", "openapi.v2", "raft.v1"];
 
-/// Large fields that most pods do not have. In a box, they make a container a quarter as large, wherever it is moved.
+/// Large fields that most pods do not set. Boxing them shrinks a container to a quarter of its size, which makes moves
+/// cheaper.
 const RARE: [&str; 8] = [
     "Container.lifecycle",
     "Container.liveness_probe",
@@ -53,7 +54,7 @@ const RARE: [&str; 8] = [
     "PodSpec.dns_config",
 ];
 
-/// Writes the code into a folder.
+/// Writes the code into a directory.
 fn generate(out: &Path) -> Result<(), Error> {
     let kubernetes = KUBERNETES.map(|name| format!("kubernetes/{name}.proto"));
     let own = OWN.map(|name| format!("squall/{name}.proto"));
@@ -78,7 +79,7 @@ fn generate(out: &Path) -> Result<(), Error> {
             schema.add_type(&message);
         }
     }
-    // These show themselves as JSON.
+    // These types print themselves as JSON.
     config.skip_debug(schema.typed().map(|name| format!(".{name}")));
     std::fs::write(out.join("described.rs"), schema.described()?)?;
     std::fs::write(out.join("schema.rs"), schema.finish()?)?;
@@ -96,7 +97,7 @@ fn generate(out: &Path) -> Result<(), Error> {
     Ok(())
 }
 
-/// The files of a folder with their texts.
+/// Returns the files of a directory with their contents.
 fn files(folder: &Path) -> BTreeMap<String, String> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let text = |path| std::fs::read_to_string(path).unwrap_or_default();
@@ -135,7 +136,7 @@ fn load<'a>(files: impl Iterator<Item = &'a String>) -> Result<DescriptorPool, E
     Ok(DescriptorPool::decode(compiler.encode_file_descriptor_set().as_slice())?)
 }
 
-/// Lists the files of the kept kinds, sorted by name.
+/// Lists the files of the schema-defined kinds, sorted by name.
 fn kept_files() -> Result<Vec<String>, Error> {
     let mut files = Vec::new();
     for entry in std::fs::read_dir(format!("proto/{KEPT}"))? {
@@ -149,7 +150,7 @@ fn is_kept(file: &str) -> bool {
     file.starts_with(KEPT)
 }
 
-/// Whether the messages in the file of a kept kind have Rust types.
+/// Returns whether the messages in the file of a schema-defined kind have Rust types.
 fn is_typed(file: &FileDescriptor) -> bool {
     file.messages().any(|message| Options(extension(message.options(), "squall.options.kind")).flag("typed"))
 }

@@ -34,7 +34,7 @@ impl Rules {
     }
 }
 
-/// The fields of an option, with nothing for those that are not set.
+/// The fields of an option. Unset fields read as their zero value.
 pub struct Options(pub Option<DynamicMessage>);
 
 impl Options {

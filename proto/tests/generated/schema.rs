@@ -30,9 +30,9 @@ fn map_keys(rules: &Rules) -> Vec<String> {
 #[derive(Default)]
 pub struct Schema {
     messages: BTreeMap<String, String>,
-    /// The kept kinds, sorted by message.
+    /// The schema-defined kinds, sorted by message.
     kinds: BTreeMap<String, String>,
-    /// The Rust types of the messages that have one, but for those whose JSON is hand-written.
+    /// The Rust type of each message that has one, except the messages whose JSON is hand-written.
     types: BTreeMap<String, String>,
 }
 
@@ -115,7 +115,7 @@ impl Schema {
         Ok(text + "}\n")
     }
 
-    /// Adds the kind that a message is the type of, if it is one.
+    /// Adds the kind that a message defines, if any.
     pub fn add_kind(&mut self, message: &MessageDescriptor) {
         let Some(rules) = extension(message.options(), "squall.options.kind") else { return };
         let options = Options(Some(rules));
@@ -159,17 +159,17 @@ impl Schema {
         for message in self.messages.values() {
             writeln!(text, "{message},")?;
         }
-        writeln!(text, "];\n/// How many kept kinds there are.\npub const KEPT_COUNT: usize = {};", self.kinds.len())?;
-        text.push_str("/// Every kept kind, sorted by message.\npub static KEPT: &[Kept] = &[\n");
+        writeln!(text, "];\n/// The number of schema-defined kinds.\npub const KEPT_COUNT: usize = {};", self.kinds.len())?;
+        text.push_str("/// Every schema-defined kind, sorted by message.\npub static KEPT: &[Kept] = &[\n");
         for kind in self.kinds.values() {
             writeln!(text, "{kind},")?;
         }
         text.push_str("];\n");
         let indexes: BTreeMap<&String, usize> = self.messages.keys().zip(0..).collect();
-        // A reference is a name between two signs. The signs occur nowhere else.
+        // A message reference is a name between two `@` signs, which occur nowhere else.
         let parts = text.split('@').enumerate().map(|(place, part)| match place % 2 {
             0 => Ok(part.to_owned()),
-            _ => indexes.get(&part.to_owned()).map(usize::to_string).ok_or(format!("{part} is no message")),
+            _ => indexes.get(&part.to_owned()).map(usize::to_string).ok_or(format!("{part} is not a message")),
         });
         Ok(parts.collect::<Result<String, String>>()?)
     }

@@ -1,5 +1,5 @@
-//! Kinds that only show the objects of another one: an older version of it, or the same events in another group. Nothing is
-//! stored under them, so a request is answered from the stored kind, and its objects change their form on the way.
+//! Kinds that are served by converting another kind: an older API version, or events in another API group. Nothing is
+//! stored under these kinds. Requests are served from the stored kind, and objects are converted in both directions.
 
 use jiff::Timestamp;
 use serde_json::{Map, Value};
@@ -9,7 +9,7 @@ use super::autoscaler;
 use super::{KeptObject, Kind, Object};
 use crate::error::Error;
 
-/// Kubernetes: the names of an event's fields in the group `events.k8s.io` and in the core group.
+/// The names of an event's fields in `events.k8s.io` and in the core group.
 const EVENT: [(&str, &str); 8] = [
     ("deprecatedCount", "count"),
     ("deprecatedFirstTimestamp", "firstTimestamp"),
@@ -22,7 +22,7 @@ const EVENT: [(&str, &str); 8] = [
 ];
 
 impl Kind {
-    /// Returns the kind in whose form the objects of this kind are stored.
+    /// Returns the kind as which objects of this kind are stored.
     #[must_use]
     pub fn stored(self) -> Self {
         match self {
@@ -33,12 +33,12 @@ impl Kind {
         }
     }
 
-    /// Returns every kind that is built in and whose objects are stored in its form.
+    /// Returns all built-in kinds that are stored without conversion.
     pub fn all_stored() -> impl Iterator<Item = Self> {
         Self::ALL.iter().copied().filter(|kind| kind.stored() == *kind)
     }
 
-    /// Translates a field selector for objects of this kind into one for the stored form.
+    /// Translates a field selector for this kind into a selector for the stored kind.
     #[must_use]
     pub fn stored_fields(self, selector: &str) -> String {
         if self.stored() != Self::Event || self == Self::Event {
@@ -55,7 +55,8 @@ impl Kind {
 }
 
 impl Object {
-    /// Returns the object in the form of another kind that has the same objects. Fails if a value does not fit in there.
+    /// Converts the object to another kind that serves the same objects. Fails if a value cannot be represented in that
+    /// kind.
     pub fn shown_as(self, kind: Kind) -> Result<Self, Error> {
         if self.kind() == kind {
             return Ok(self);

@@ -7,7 +7,7 @@ use crate::field::{Errors, Path};
 use crate::labels::Selector;
 use crate::table::or_none;
 
-/// Validates a required selector. Reports whether its workload can be validated with it.
+/// Validates a required selector. Returns whether the template can be validated against it.
 pub(super) fn validate_selector(selector: Option<&LabelSelector>, errors: &mut Errors) -> bool {
     let path = Path::new("spec").child("selector");
     match selector {

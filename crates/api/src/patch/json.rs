@@ -1,5 +1,5 @@
-//! JSON patch (RFC 6902), within Kubernetes' bounds: a short patch that copies a document into itself again and again
-//! would otherwise fill the memory, or nest deeper than any stack.
+//! JSON patch (RFC 6902) with Kubernetes' limits. Without them, a short patch that repeatedly copies a document into
+//! itself could exhaust the memory or overflow the stack.
 
 use json_patch::PatchOperation;
 use serde_json::Value;
@@ -11,7 +11,7 @@ const MAX_OPERATIONS: usize = 10_000;
 
 /// Kubernetes: how many bytes the `copy` operations of a patch may add.
 const MAX_COPIED: usize = 3 << 20;
-/// The deepest nesting of a document, which is also that of a document that is parsed.
+/// The maximum nesting depth of a document, which equals the limit of the JSON parser.
 const MAX_DEPTH: usize = 128;
 
 /// The operations of a patch, in order.
@@ -19,7 +19,7 @@ const MAX_DEPTH: usize = 128;
 pub struct Operations(json_patch::Patch);
 
 impl Operations {
-    /// Reads a list of operations. `null` is an empty one, as it is for Go.
+    /// Parses a list of operations. As in Go, `null` is an empty list.
     pub(super) fn parse(bytes: &[u8]) -> Result<Self, Problem> {
         let operations = match parsed(bytes).map_err(|problem| undecodable(&problem))? {
             Value::Null => Vec::new(),
@@ -55,7 +55,7 @@ impl Operations {
     }
 }
 
-/// Refuses an operation whose fields are of the wrong type.
+/// Rejects an operation whose fields have the wrong type.
 fn check(operation: &Value) -> Result<(), Problem> {
     let fields = match operation {
         Value::Null => return Ok(()),
@@ -70,7 +70,8 @@ fn check(operation: &Value) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Kubernetes: a value that is left out is null, and an operation that does not exist fails when it is its turn.
+/// Parses one operation. As in Kubernetes, a missing value is null, and an unknown operation makes the patch
+/// inapplicable, not malformed.
 fn read(mut operation: Value) -> Result<PatchOperation, Problem> {
     if let Value::Object(fields) = &mut operation {
         fields.entry("value").or_insert(Value::Null);
@@ -78,15 +79,15 @@ fn read(mut operation: Value) -> Result<PatchOperation, Problem> {
     serde_json::from_value(operation).map_err(|error| Problem::Inapplicable(error.to_string()))
 }
 
-/// Whether an operation tests that a field is null, and there is no such field. Kubernetes takes one for the other:
-/// controllers add the first finalizer so.
+/// Returns whether an operation tests a missing field for null. Kubernetes treats this as a match, and controllers rely
+/// on it to add the first finalizer.
 fn is_test_of_nothing(operation: &PatchOperation, target: &Value) -> bool {
     let PatchOperation::Test(test) = operation else { return false };
     let parent = test.path.parent().and_then(|parent| target.pointer(parent.as_str()));
     test.value.is_null() && parent.is_some_and(Value::is_object) && target.pointer(test.path.as_str()).is_none()
 }
 
-/// Refuses an operation that copies too much, or nests too deep. `copied` counts the bytes of all operations.
+/// Rejects an operation that copies too much or nests too deeply. `copied` accumulates the bytes of all operations.
 fn within_bounds(operation: &PatchOperation, target: &Value, copied: &mut usize) -> Result<(), Problem> {
     let (path, value) = match operation {
         PatchOperation::Add(add) => (&add.path, Some(&add.value)),
@@ -95,7 +96,7 @@ fn within_bounds(operation: &PatchOperation, target: &Value, copied: &mut usize)
         PatchOperation::Copy(copy) => (&copy.path, target.pointer(copy.from.as_str())),
         PatchOperation::Remove(_) | PatchOperation::Test(_) => return Ok(()),
     };
-    // An operation that finds nothing is reported when it is applied.
+    // A missing source is reported when the operation is applied.
     let Some(value) = value else { return Ok(()) };
     if let PatchOperation::Copy(_) = operation {
         *copied = copied.saturating_add(size(value));
@@ -111,7 +112,7 @@ fn within_bounds(operation: &PatchOperation, target: &Value, copied: &mut usize)
     Ok(())
 }
 
-/// How deep a value nests. It is bounded: no operation makes a document deeper.
+/// Returns the nesting depth of a value. The recursion is bounded, because no operation may exceed [`MAX_DEPTH`].
 fn depth(value: &Value) -> usize {
     match value {
         Value::Array(items) => items.iter().map(depth).max().unwrap_or(0).saturating_add(1),
@@ -120,7 +121,7 @@ fn depth(value: &Value) -> usize {
     }
 }
 
-/// The least length of a value as JSON.
+/// Returns a lower bound for the length of a value as JSON.
 fn size(value: &Value) -> usize {
     match value {
         Value::Array(items) => items.iter().map(|item| size(item).saturating_add(1)).sum::<usize>().saturating_add(2),
@@ -185,7 +186,7 @@ mod tests {
         assert!(patch.apply(&mut json!({})).is_err(), "there is no metadata");
     }
 
-    /// 2.8 kB of such operations made 7.4 GiB.
+    /// Without the limit, a 2.8 kB patch of such operations produces 7.4 GiB.
     #[test]
     fn copies_of_copies_are_bounded() {
         let copies = |from: &str, to: &str, count: usize| {

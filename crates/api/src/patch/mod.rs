@@ -1,4 +1,4 @@
-//! Patches: Kubernetes' three types, and the three-way merge patch of `apply`. Pure, on JSON.
+//! Kubernetes' three patch types, and the three-way merge patch of `apply`. These are pure functions on JSON.
 
 mod json;
 mod merge;
@@ -71,7 +71,7 @@ impl Patch {
         if patch_type == PatchType::Json {
             return json::Operations::parse(bytes).map(Self::Json);
         }
-        // Kubernetes: only of a strategic patch, the problem stands alone.
+        // Kubernetes omits the "error decoding patch" prefix only for a strategic merge patch.
         let refused = |problem: String| match patch_type {
             PatchType::Strategic => Problem::Malformed(problem),
             PatchType::Json | PatchType::Merge => undecodable(&problem),
@@ -85,7 +85,7 @@ impl Patch {
         }
     }
 
-    /// Whether it is a list of operations without any.
+    /// Returns whether this is a JSON patch with no operations.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         matches!(self, Self::Json(operations) if operations.is_empty())
@@ -113,7 +113,7 @@ fn parsed(bytes: &[u8]) -> Result<Value, String> {
         .map_err(|error| if error.is_eof() { "unexpected end of JSON input".to_owned() } else { error.to_string() })
 }
 
-/// A value is none of a type of Kubernetes' patches.
+/// Returns Go's message for a JSON value that does not match the expected patch type.
 fn mismatched(found: &Value, wanted: &str) -> String {
     format!("json: cannot unmarshal {} into Go {wanted}", word_of(found))
 }

@@ -241,8 +241,8 @@ fn merge_objects(
     Ok(ordered(merged, &kept, &old, merging))
 }
 
-/// Sorts a merged list like Kubernetes: the elements that the patch names are in the patch's order, the others keep
-/// their place from the server.
+/// Orders a merged list like Kubernetes: the elements in the patch follow the patch's order, and the others keep their
+/// order from the server.
 fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: Merging) -> Vec<Value> {
     let (order, server) = (places(order, merging), places(server, merging));
     let place = |places: &HashMap<&Value, usize>, item: &Value| places.get(identity(item, merging)?).copied();
@@ -269,7 +269,7 @@ fn ordered(merged: Vec<Value>, order: &[Value], server: &[Value], merging: Mergi
     }
 }
 
-/// Returns the part of an element that tells it from the others; `None` if it lacks the merge key.
+/// Returns the value that identifies an element, or `None` if it lacks the merge key.
 fn identity(item: &Value, merging: Merging) -> Option<&Value> {
     match merging {
         Merging::By(key) => item.get(key),
@@ -277,7 +277,7 @@ fn identity(item: &Value, merging: Merging) -> Option<&Value> {
     }
 }
 
-/// Returns the first place of each element. Lists from outside may be long: nothing here compares each with each.
+/// Returns the first index of each element. The map avoids quadratic comparisons on long untrusted lists.
 fn places(list: &[Value], merging: Merging) -> HashMap<&Value, usize> {
     let mut places = HashMap::new();
     for (place, item) in list.iter().enumerate() {

@@ -93,8 +93,8 @@ fn are_distinct(list: &[Value], name: &str) -> bool {
     keys.len() == list.len()
 }
 
-/// Whether the server already has a list that is replaced as a whole. If the same list was applied before, its elements
-/// may have more fields on the server: its defaults.
+/// Returns whether the live value of an atomic list is already up to date. If the same list was applied before, the
+/// live elements may have additional defaulted fields.
 fn is_there(original: &[Value], modified: &[Value], current: &[Value]) -> bool {
     modified == current || (original == modified && covers(&current.into(), &modified.into()))
 }

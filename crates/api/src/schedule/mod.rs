@@ -1,5 +1,5 @@
-//! The schedules of CronJobs: `syntax` reads one as the parser that Kubernetes uses does (`robfig/cron`), and `times`
-//! finds the moments that it means.
+//! CronJob schedules. `syntax` parses them like `robfig/cron`, the parser that Kubernetes uses, and `times` computes
+//! their start times.
 
 mod syntax;
 mod times;

@@ -13,7 +13,7 @@ const DAYS: Bounds = (&[], 1, 31);
 const MONTHS: Bounds = (&["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"], 1, 12);
 const WEEKDAYS: Bounds = (&["sun", "mon", "tue", "wed", "thu", "fri", "sat"], 0, 6);
 
-/// The words for whole schedules, and what they stand for.
+/// The predefined schedules and their expansions.
 const DESCRIPTORS: [(&str, &str); 7] = [
     ("@yearly", "0 0 1 1 *"),
     ("@annually", "0 0 1 1 *"),
@@ -74,7 +74,7 @@ fn starts(text: &str) -> Result<Starts, String> {
 struct Field {
     /// One bit for each allowed number.
     values: u64,
-    /// Whether a star without a step is a part of it.
+    /// Whether the field contains a `*` without a step.
     is_star: bool,
 }
 

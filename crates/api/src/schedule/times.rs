@@ -1,7 +1,7 @@
-//! The moments that a schedule means.
+//! Computes the start times of a schedule.
 //!
-//! As in cron, a time that the clocks skip in spring does not come that day, and one that they repeat in autumn comes
-//! twice.
+//! As in cron, a local time that a daylight saving change skips does not occur on that day, and a repeated local time
+//! occurs twice.
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::TimeZone;
@@ -10,7 +10,7 @@ use jiff::{SignedDuration, Timestamp};
 use super::syntax::bit;
 
 const MINUTE: i64 = 60;
-/// A schedule without a time in so many years has none.
+/// How many years ahead to search for the next start.
 const YEARS: i16 = 5;
 
 /// When a CronJob starts its Jobs.
@@ -20,12 +20,12 @@ pub struct Schedule {
     pub(super) zone: TimeZone,
 }
 
-/// The two sorts of schedules.
+/// The two kinds of schedules.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Starts {
-    /// This many seconds after the last start.
+    /// A fixed interval in seconds since the last start.
     Every(i64),
-    /// Each minute whose local time has these fields.
+    /// Every minute whose local time matches these fields.
     At(Fields),
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Fields {
     pub(super) days: u64,
     pub(super) months: u64,
     pub(super) weekdays: u64,
-    /// Whether one of `days` and `weekdays` is enough; otherwise a day must be in both.
+    /// Whether a day needs to match only one of `days` and `weekdays`, instead of both.
     pub(super) either_day: bool,
 }
 
@@ -57,7 +57,7 @@ impl Schedule {
         }
     }
 
-    /// Returns the last start after `after` that is not after `until`.
+    /// Returns the last start in the interval `(after, until]`.
     #[must_use]
     pub fn latest(&self, after: Timestamp, until: Timestamp) -> Option<Timestamp> {
         let comes_after = |time| self.next(time).is_some_and(|next| next <= until);
@@ -69,7 +69,7 @@ impl Schedule {
             let rest = from.saturating_sub(before).checked_rem(seconds)?;
             return Timestamp::from_second(from.saturating_sub(rest)).ok();
         }
-        // One more start comes after each second before the last one, and none after each second from it on.
+        // Binary search: a second has a later start in the interval exactly if it precedes the last start.
         while from.saturating_sub(before) > 1 {
             let middle = before.midpoint(from);
             if comes_after(Timestamp::from_second(middle).ok()?) {
@@ -81,7 +81,7 @@ impl Schedule {
         Timestamp::from_second(from).ok()
     }
 
-    /// Returns whether there are more starts than `limit` after `after` until `until`.
+    /// Returns whether there are more than `limit` starts in the interval `(after, until]`.
     #[must_use]
     pub fn has_more_than(&self, limit: usize, after: Timestamp, until: Timestamp) -> bool {
         let starts = std::iter::successors(self.next(after), |start| self.next(*start));
@@ -108,7 +108,7 @@ impl Fields {
                 time = day.to_zoned_datetime(zone.clone()).ok()?.timestamp().max(minutes_later(time, 1)?);
                 continue;
             }
-            // In the first hour of another day, the clocks may still be set back into the day before.
+            // During the first hour of a non-matching day, the clocks may still be set back into the previous day.
             let minutes = if is_day { self.minutes_left(local) } else { MINUTE.saturating_sub(local.minute().into()) };
             if minutes == 0 {
                 return Some(time);
@@ -148,7 +148,7 @@ mod tests {
     use super::*;
     use jiff::tz::TimeZoneDatabase;
 
-    /// A field of a schedule, and what it means.
+    /// A schedule field and the predicate that it stands for.
     type Meaning = (&'static str, fn(i64) -> bool);
 
     const MINUTES: [Meaning; 3] =
@@ -157,7 +157,7 @@ mod tests {
     const DAYS: [Meaning; 2] = [("*", |_| true), ("4-9,29", |d| (4..10).contains(&d) || d == 29)];
     const WEEKDAYS: [Meaning; 3] = [("?", |_| true), ("sun", |w| w == 0), ("SAT", |w| w == 6)];
 
-    /// Three days around a change of the clocks, by their first minute.
+    /// The start times of three-day periods around clock changes.
     const CHANGES: [(&str, &str); 11] = [
         ("UTC", "2026-02-27T12:00:00Z"),
         ("Europe/Berlin", "2026-03-28T00:00:00Z"),
@@ -180,7 +180,7 @@ mod tests {
         text.parse().unwrap()
     }
 
-    /// Compares the starts of a schedule with those that a look at each minute finds.
+    /// Compares the starts of a schedule with a brute-force check of every minute.
     fn compare(schedule: &Schedule, minutes: &[(Timestamp, DateTime)], is_start: &dyn Fn(DateTime) -> bool) {
         let found: Vec<Timestamp> =
             minutes.iter().filter(|(_, local)| is_start(*local)).map(|(time, _)| *time).collect();
@@ -230,16 +230,16 @@ mod tests {
             ("@hourly", "2026-01-01T10:59:59.9Z", "2026-01-01T11:00:00Z"),
             ("@yearly", "2026-01-01T00:00:00Z", "2027-01-01T00:00:00Z"),
             ("0 0 29 2 *", "2026-01-01T00:00:00Z", "2028-02-29T00:00:00Z"),
-            // Kubernetes 118724: the hours are not evenly apart.
+            // Kubernetes issue 118724: the hours are not evenly spaced.
             ("30 6-16/4 * * 1-5", "2026-01-02T14:30:00Z", "2026-01-05T06:30:00Z"),
-            // One of the two fields for days is enough, unless one is a star.
+            // Either day field may match, unless one is `*`.
             ("0 0 13 * 5", "2026-01-10T00:00:00Z", "2026-01-13T00:00:00Z"),
             ("0 0 */2 * 5", "2026-01-10T00:00:00Z", "2026-01-11T00:00:00Z"),
             ("0 0 * * 5", "2026-01-10T00:00:00Z", "2026-01-16T00:00:00Z"),
             ("TZ=Asia/Seoul 0 9 * * *", "2026-01-01T00:00:00Z", "2026-01-02T00:00:00Z"),
             // The clocks skip this time on the 29th.
             ("TZ=Europe/Berlin 30 2 * * *", "2026-03-28T12:00:00Z", "2026-03-30T00:30:00Z"),
-            // They repeat it on the 25th.
+            // The clocks repeat this time on the 25th.
             ("TZ=Europe/Berlin 30 2 * * *", "2026-10-25T00:30:00Z", "2026-10-25T01:30:00Z"),
             ("@every 90s", "2026-01-01T00:00:10.5Z", "2026-01-01T00:01:40Z"),
             ("@every 10ms", "2026-01-01T00:00:10Z", "2026-01-01T00:00:11Z"),

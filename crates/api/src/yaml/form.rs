@@ -1,25 +1,25 @@
-//! The forms that a text can have in YAML, and the one that kubectl chooses: in double quotes what would be read as
-//! something else or has characters that do not show, in single quotes what means something to YAML.
+//! Chooses the YAML style of a string like kubectl. Double quotes are used for strings that would parse as another type
+//! or contain unprintable characters, and single quotes for strings that contain YAML indicators.
 
 use jiff::civil::Date;
 
-/// The words for nothing, for truth values and for infinite numbers in YAML 1.1. Squall reads them in all cases of letters.
+/// The YAML 1.1 keywords for null, booleans, NaN and infinity. Squall parses them case-insensitively.
 const WORDS: &[&str] = &[
     "", "~", "null", "y", "yes", "true", "on", "n", "no", "false", "off", ".nan", "+.nan", "-.nan", ".inf", "+.inf",
     "-.inf",
 ];
 
-/// How a text stands in a document.
+/// The style of a string in a YAML document.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
     Plain,
     Quoted(char),
-    /// In lines of its own, below a `|`.
+    /// A literal block scalar, introduced by `|`.
     Literal,
 }
 
 impl Form {
-    /// Returns the form of a text.
+    /// Returns the style for a string.
     pub fn of(text: &str) -> Self {
         let is_shown = |character: char| character == '\n' || is_printable(character);
         if !text.chars().all(is_shown) || text.contains(" \n") {
@@ -40,7 +40,7 @@ impl Form {
     }
 }
 
-/// Returns what stands for a character in double quotes, unless it stands there itself.
+/// Returns the escape sequence for a character in double quotes, or `None` if it needs no escape.
 pub fn escaped(character: char) -> Option<String> {
     let name = match character {
         '\0' => '0',
@@ -72,7 +72,7 @@ fn is_printable(character: char) -> bool {
     matches!(character, ' '..='~' | '\u{a0}'..='\u{fffd}') && !matches!(character, '\u{2028}' | '\u{2029}' | '\u{feff}')
 }
 
-/// Whether a part of the text would end it, or begin something else.
+/// Returns whether the string contains YAML indicators that would end it or start another construct.
 fn has_signs(text: &str) -> bool {
     const FIRST: &str = "#,[]{}&*!|>'\"%@`";
     text.starts_with(|first: char| first == ' ' || FIRST.contains(first))
@@ -99,7 +99,7 @@ fn is_number(text: &str) -> bool {
     digits.get(2..).is_some_and(|digits| u64::from_str_radix(digits, radix).is_ok())
 }
 
-/// Whether a reader of YAML 1.1 takes the text for a number of base 60, like `12:30`.
+/// Returns whether YAML 1.1 reads the string as a base-60 number, such as `12:30`.
 fn is_in_sixties(text: &str) -> bool {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
     let Some((first, rest)) = whole.split_once(':') else { return false };
@@ -111,7 +111,7 @@ fn is_in_sixties(text: &str) -> bool {
         && rest.split(':').all(|part| matches!(up_to_two_digits(part), Some(0..60)))
 }
 
-/// Whether the text is a day, or a day and a time.
+/// Returns whether the string is a date or a timestamp.
 fn is_time(text: &str) -> bool {
     let Some(end) = text.find(['T', 't', ' ']) else { return is_day(text) };
     let (day, time) = text.split_at(end);
@@ -145,7 +145,7 @@ fn is_clock(text: &str) -> bool {
         && fraction.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Whether the text is a difference to UTC like `+01:00`.
+/// Returns whether the string is a UTC offset such as `+01:00`.
 fn is_offset(text: &str) -> bool {
     let parts = text.get(1..).and_then(|text| text.split_once(':'));
     parts.is_some_and(|(hours, minutes)| {

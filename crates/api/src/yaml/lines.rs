@@ -1,4 +1,4 @@
-//! The lines on which the fields of a document stand.
+//! Maps the fields of a YAML document to their line numbers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -8,8 +8,8 @@ use serde_saphyr::{DuplicateKeyPolicy, Spanned};
 
 use super::{Key, options};
 
-/// Returns the line of each field and item of a document by its JSON pointer, such as `/spec/containers/0`. The first line
-/// is 1. Nothing for what is no document.
+/// Returns the 1-based line of each field and item by its JSON pointer, such as `/spec/containers/0`. Returns an empty
+/// map if the text cannot be parsed.
 pub fn lines(text: &str) -> BTreeMap<String, u64> {
     let mut lines = BTreeMap::new();
     let read = serde_saphyr::from_str_with_options(text, options(text, DuplicateKeyPolicy::LastWins));
@@ -41,7 +41,7 @@ impl<'de> Deserialize<'de> for Tree {
 
 struct TreeVisitor;
 
-/// A value without parts.
+/// Implements the visitor methods for scalars, which have no children.
 macro_rules! leaves {
     ($($visit:ident: $type:ty),* $(,)?) => {
         $(fn $visit<E>(self, _: $type) -> Result<Tree, E> {

@@ -1,5 +1,5 @@
-//! YAML as Kubernetes turns it into JSON: with the booleans and the octal numbers of YAML 1.1, in keys too, so that the
-//! key `y` is `"true"` and the key `010` is `"8"`. And back, as kubectl writes it.
+//! Converts YAML to JSON like Kubernetes, and JSON to YAML like kubectl. The booleans and octal numbers of YAML 1.1
+//! also apply to keys, so the key `y` becomes `"true"` and the key `010` becomes `"8"`.
 
 mod form;
 mod lines;
@@ -16,10 +16,10 @@ use serde_saphyr::{Budget, DuplicateKeyPolicy, MergeKeyPolicy, Options};
 pub use lines::lines;
 pub use writer::write;
 
-/// Every whole number below it is exact in both forms.
+/// The bound (2^53) below which an `f64` represents every integer exactly.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
-/// So many numbers of a document may be too large.
+/// The maximum number of overflowing floats in a document. Each one causes another parse.
 const MAX_TOO_LARGE: usize = 100;
 
 /// The key whose value is merged into the mapping that contains it.
@@ -43,7 +43,7 @@ fn budget(text: &str) -> Budget {
     budget
 }
 
-/// Converts a document. Of several values of a key, the last counts.
+/// Converts a document to JSON. If a key is duplicated, the last value wins.
 pub fn to_json(text: &str) -> Result<Value, serde_saphyr::Error> {
     let (mut text, mut tries) = (Cow::Borrowed(text), MAX_TOO_LARGE);
     loop {
@@ -59,7 +59,7 @@ pub fn to_json(text: &str) -> Result<Value, serde_saphyr::Error> {
     }
 }
 
-/// Quotes a number that is too large for one. Go takes it for a text, such as the name `7e99999` of a commit.
+/// Quotes a float that overflows. Go reads such a value as a string, for example the commit hash `7e99999`.
 fn quote_too_large(text: &str, error: &serde_saphyr::Error) -> Option<String> {
     let serde_saphyr::Error::NonFiniteFloat { value, location } = error.without_snippet() else { return None };
     let start = usize::try_from(location.span().byte_offset()?).ok()?;
@@ -68,17 +68,17 @@ fn quote_too_large(text: &str, error: &serde_saphyr::Error) -> Option<String> {
     value.ends_with(|last: char| last.is_ascii_digit()).then(|| format!("{before}\"{value}\"{after}"))
 }
 
-/// Reads a document of a type that is known. Its errors have a place.
+/// Deserializes a document into a known type. Errors include their location.
 pub fn read<T: DeserializeOwned>(text: &str) -> Result<T, serde_saphyr::Error> {
     serde_saphyr::from_str_with_options(text, options(text, DuplicateKeyPolicy::Error))
 }
 
-/// Makes `3.0` the number 3, as Go does when it writes JSON.
+/// Converts a float such as `3.0` to an integer, as Go does when it writes JSON.
 pub fn whole_number(number: f64) -> Value {
     if number.fract() != 0.0 || number.abs() >= EXACT {
         return number.into();
     }
-    #[expect(clippy::cast_possible_truncation, reason = "it is a whole number that fits")]
+    #[expect(clippy::cast_possible_truncation, reason = "the value is an integer within range")]
     (number as i64).into()
 }
 
@@ -91,7 +91,7 @@ impl<'de> Deserialize<'de> for Converted {
     }
 }
 
-/// Makes a value of what YAML has.
+/// A visitor that builds a JSON value from YAML.
 struct Converter;
 
 impl<'de> Visitor<'de> for Converter {
@@ -158,7 +158,7 @@ impl<'de> Visitor<'de> for Converter {
     }
 }
 
-/// A key of a mapping, which is a text in JSON.
+/// A mapping key, converted to a JSON string.
 struct Key(String);
 
 impl<'de> Deserialize<'de> for Key {
@@ -173,7 +173,7 @@ impl<'de> Deserialize<'de> for Key {
     }
 }
 
-/// Writes a fraction as Go does, in as few digits as tell it apart from others of 32 bits.
+/// Formats a float like Go, with the fewest digits that identify it as an `f32`.
 fn short(number: f64) -> String {
     #[expect(clippy::cast_possible_truncation, reason = "Kubernetes: keys have this precision")]
     let number = number as f32;

@@ -1,15 +1,15 @@
-//! The order of keys in YAML that Kubernetes writes: signs before numbers before letters, and numbers by their value.
+//! The order of keys in Kubernetes' YAML output: symbols, then numbers by value, then letters.
 
-/// A part of a key, of the kinds in their order.
+/// A token of a key. The variants are in sort order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Part<'a> {
     Sign(char),
-    /// A number has the count of its digits first, without zeros before them, and with these last.
+    /// A number: the count of its significant digits, those digits, and its length with leading zeros.
     Number(usize, &'a str, usize),
     Letter(char),
 }
 
-/// Compares two keys. Kubernetes' own order goes in a circle for keys like `a10`, `a1b` and `a2`; this one does not.
+/// Compares two keys. Kubernetes' order is not transitive for keys such as `a10`, `a1b` and `a2`, but this order is.
 pub fn compare(first: &str, second: &str) -> std::cmp::Ordering {
     parts(first).cmp(parts(second))
 }
@@ -35,7 +35,7 @@ fn parts(text: &str) -> impl Iterator<Item = Part<'_>> {
 mod tests {
     use super::*;
 
-    /// The order that kubectl has.
+    /// The expected order is that of kubectl.
     #[test]
     fn numbers_are_in_the_order_of_their_values() {
         let keys = [

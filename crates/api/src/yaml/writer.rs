@@ -1,4 +1,4 @@
-//! Writes documents as YAML like kubectl: lists as far left as their keys, and long texts in several lines.
+//! Writes YAML like kubectl: lists are not indented below their keys, and long strings are folded.
 
 use serde_json::{Map, Value};
 
@@ -9,7 +9,7 @@ use crate::cel::go;
 /// A line ends at the first space after this column.
 const WIDTH: usize = 80;
 
-/// A longer key has a line of its own, behind a `?`.
+/// A longer key is written on its own line after a `?`.
 const LONG_KEY: usize = 128;
 
 /// Formats a document.
@@ -27,24 +27,24 @@ fn number(value: f64) -> String {
     }
 }
 
-/// The text before a value in its line.
+/// What precedes a value on its line.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Before {
     Nothing,
     Key,
-    /// The dash of a list, or the colon after a key with a line of its own: a value can go on behind it.
+    /// The dash of a list item, or the colon after a `?` key. A nested value can continue on the same line.
     Dash,
 }
 
 #[derive(Default)]
 struct Writer {
     text: String,
-    /// How many characters the last line has.
+    /// The number of characters on the current line.
     column: usize,
 }
 
 impl Writer {
-    /// Writes a value of a field or a list that begins at `indent`.
+    /// Writes the value of a field or list item that starts at `indent`.
     fn value(&mut self, value: &Value, indent: usize, before: Before) {
         let deeper = indent.saturating_add(2);
         match value {
@@ -96,7 +96,7 @@ impl Writer {
         }
     }
 
-    /// Writes a text, whose further lines begin at `indent`.
+    /// Writes a string. Continuation lines start at `indent`.
     fn words(&mut self, text: &str, indent: usize, may_fold: bool) {
         let quote = match Form::of(text) {
             Form::Literal => return self.literal(text, indent),
@@ -126,9 +126,9 @@ impl Writer {
         quote.into_iter().for_each(|quote| self.push(quote));
     }
 
-    /// Writes a text in its own lines.
+    /// Writes a string as a literal block scalar.
     fn literal(&mut self, text: &str, indent: usize) {
-        // A reader cannot tell the depth of a text that begins with a space.
+        // A string that starts with white space needs an explicit indentation indicator.
         let depth = if text.starts_with([' ', '\n']) { "2" } else { "" };
         let end = match text.strip_suffix('\n') {
             None => "-",
@@ -146,7 +146,7 @@ impl Writer {
         }
     }
 
-    /// Begins a line, or goes on behind a dash.
+    /// Starts a new line, or continues the current line after a dash.
     fn begin(&mut self, indent: usize, goes_on: bool) {
         if goes_on {
             self.put(" ");
