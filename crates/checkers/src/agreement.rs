@@ -20,16 +20,16 @@ pub async fn agreed(client: &Client) -> Result<Vec<MemberStatus>, String> {
 /// The result of comparing all apiservers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Comparison {
-    /// They have the same state.
+    /// All apiservers have the same state.
     Same {
-        /// The compared revision, which all of them have passed.
+        /// The compared revision, which all apiservers have reached.
         revision: u64,
         /// The checksum of the state.
         hash: u64,
         /// The number of compared apiservers.
         members: usize,
     },
-    /// They have different states.
+    /// The apiservers have different states.
     Different {
         /// The compared revision.
         revision: u64,
@@ -38,8 +38,8 @@ pub enum Comparison {
     },
 }
 
-/// Compares all apiservers at the newest revision that each of them has passed, while they keep running. The error
-/// names an apiserver that did not answer or lags too far behind.
+/// Compares the running apiservers at the newest revision that all of them have reached. The error names an apiserver
+/// that did not respond or that lags too far behind.
 pub async fn compare(client: &Client) -> Result<Comparison, String> {
     let mut statuses = Vec::new();
     for endpoint in client.endpoints() {

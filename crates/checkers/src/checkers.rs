@@ -1,4 +1,4 @@
-//! Clients that write, read and watch config maps while a scenario runs, and check every answer.
+//! Clients that write, read and watch ConfigMaps during a scenario and verify every response.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use crate::ledger::Ledger;
 /// The number of clients that increment the counter.
 const COUNTING: usize = 3;
 
-/// The clients of a scenario and what they record.
+/// The checking clients of a scenario and their records.
 pub struct Checkers {
     writers: usize,
     others: Others,
@@ -26,18 +26,18 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// Creates checkers with this many writers; without writers, nothing is checked.
+    /// Creates checkers with `writers` writers. Without writers, nothing is checked.
     pub fn new(writers: usize, others: Others) -> Self {
         let ledger = RefCell::new(Ledger::new(writers * KEYS_OF_A_WRITER));
         Self { writers, others, counter: Counter::new(COUNTING), ledger }
     }
 
-    /// The number of acknowledged writes, which grows while the clients run.
+    /// Returns the live counter of acknowledged writes.
     pub fn acknowledged(&self) -> Arc<AtomicU64> {
         self.ledger.borrow().acknowledged.clone()
     }
 
-    /// Runs the clients until `enough`, and waits for their last answers.
+    /// Runs the clients until `cancel` is cancelled, and waits a limited time for their last responses.
     pub async fn ask_at_most(&self, client: &Client, enough: CancellationToken) -> anyhow::Result<()> {
         let over = enough.clone();
         let too_late = async {
@@ -46,7 +46,7 @@ impl Checkers {
         };
         tokio::select! {
             asked = self.ask(client, enough) => asked,
-            () = too_late => bail!("clients still wait for answers {PATIENCE:?} after the end"),
+            () = too_late => bail!("clients were still waiting for responses {PATIENCE:?} after the end"),
         }
     }
 
@@ -63,7 +63,7 @@ impl Checkers {
         counted
     }
 
-    /// Reads everything back and compares it with all answers.
+    /// Reads all data back and compares it with the recorded responses.
     pub async fn judge(self, client: &Client) -> anyhow::Result<Checked> {
         if self.writers == 0 {
             return Ok(Checked::default());

@@ -1,4 +1,4 @@
-//! The clients of a soak test: writers with their own keys, readers of any key, watches of all keys.
+//! The clients of a soak test: writers that own their keys, readers of any key, and watchers of all keys.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -16,15 +16,15 @@ use crate::marker::mark;
 
 /// The number of keys of each writer.
 pub const KEYS_OF_A_WRITER: usize = 4;
-/// How long the watches get to deliver the last writes: longer than the interval of bookmarks.
+/// The timeout for watches to deliver the last writes. It is longer than the bookmark interval.
 const SETTLE: Duration = Duration::from_secs(6);
 const NAMESPACE: &str = "default";
 const VALUE: &str = "value";
 /// The pause between two reads of one reader.
 const READ_PAUSE: Duration = Duration::from_millis(2);
-/// The interval of looks at the progress of watches.
+/// How often the progress of watches is polled.
 const LOOK: Duration = Duration::from_millis(20);
-/// The pause before a read or a mark is retried.
+/// The delay before a read or a marker write is retried.
 const RETRY: Duration = Duration::from_millis(50);
 
 fn name(key: usize) -> String {
@@ -59,7 +59,7 @@ pub fn writers(client: &Client, count: usize) -> impl Iterator<Item = Writer> {
     })
 }
 
-/// The only client that writes its keys.
+/// A client that is the only writer of its keys.
 pub struct Writer {
     maps: Api<ConfigMap>,
     first_key: usize,
@@ -86,7 +86,7 @@ impl Writer {
         Ok(())
     }
 
-    /// Writes the keys in turn, each on condition of its last revision, until `done`.
+    /// Writes the keys in turn until `done` is cancelled. Each write is conditional on the key's last revision.
     pub async fn run(self, ledger: &RefCell<Ledger>, done: CancellationToken) {
         let mut lasts: Vec<Last> = Vec::new();
         for key in self.keys() {
@@ -116,7 +116,7 @@ impl Writer {
                 (matches!(error, Error::Api(_)) && !open, error.to_string())
             }
         };
-        // No other client writes here: a conflict means that an earlier write was lost, or was executed late.
+        // No other client writes this key, so a conflict means that an earlier write was lost or applied late.
         let now = read_surely(&self.maps, key).await;
         let mut ledger = ledger.borrow_mut();
         ledger.unknown += u64::from(!refused);
@@ -126,14 +126,14 @@ impl Writer {
             (true, _) => ledger.wrote(key, now.revision, value),
             (false, true) if !refused => {}
             _ => ledger.violation(format!(
-                "key {key} was left as {last:?}, then a write of {value} ended in {error:?}, and now it is {now:?}"
+                "key {key} was {last:?}, a write of {value} failed with {error:?}, and the key is now {now:?}"
             )),
         }
         now
     }
 }
 
-/// Reads a key, and retries until it succeeds.
+/// Reads a key, retrying until the read succeeds.
 async fn read_surely(maps: &Api<ConfigMap>, key: usize) -> Last {
     loop {
         if let Ok(map) = maps.get(&name(key)).await
@@ -145,7 +145,7 @@ async fn read_surely(maps: &Api<ConfigMap>, key: usize) -> Last {
     }
 }
 
-/// The number of clients beside the writers.
+/// The numbers of clients in addition to the writers.
 #[derive(Debug, Clone, Copy)]
 pub struct Others {
     /// The number of clients that read any key.
@@ -154,7 +154,7 @@ pub struct Others {
     pub watchers: usize,
 }
 
-/// Runs all clients until `enough`, and the watches until they have delivered the last writes.
+/// Runs all clients until `cancel` is cancelled, and then the watches until they have delivered the last writes.
 pub async fn ask(
     client: &Client,
     writers: Vec<Writer>,
@@ -177,10 +177,10 @@ pub async fn ask(
     tokio::join!(asking, watching);
 }
 
-/// Waits until every watch has reached the present revision.
+/// Waits until every watch has reached the current revision.
 async fn all_have_reached(client: &Client, seen: &RefCell<Vec<u64>>) {
     while let Err(error) = mark_and_wait(client, seen).await {
-        // Whoever waits for this has a limit.
+        // Retry indefinitely: the caller applies a timeout.
         drop(error);
         tokio::time::sleep(RETRY).await;
     }
@@ -194,7 +194,7 @@ async fn mark_and_wait(client: &Client, seen: &RefCell<Vec<u64>>) -> Result<(), 
     Ok(())
 }
 
-/// Reads random keys until `done`.
+/// Reads random keys until `done` is cancelled.
 async fn read(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken) {
     let keys = ledger.borrow().keys();
     let members = client.endpoints().len();
@@ -203,17 +203,17 @@ async fn read(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken
         let maps: Api<ConfigMap> = Api::new(client.beginning_with(place), NAMESPACE);
         let key = fastrand::usize(..keys);
         let floor = ledger.borrow().floor(key);
-        // Without an answer there is nothing to check.
+        // Without a response there is nothing to check.
         if let Ok(map) = maps.get(&name(key)).await
             && let Ok(revision) = revision_of(&map)
         {
-            ledger.borrow_mut().read(key, floor, revision, &format!("apiserver-{place} was asked first"));
+            ledger.borrow_mut().read(key, floor, revision, &format!("sent to apiserver-{place} first"));
         }
         tokio::time::sleep(READ_PAUSE).await;
     }
 }
 
-/// Watches all keys until `done`, first at the apiserver of this place.
+/// Watches all keys until `done` is cancelled, connecting to the apiserver at `index` first.
 async fn watch(
     client: &Client,
     place: usize,
@@ -230,7 +230,7 @@ async fn watch(
             () = done.cancelled() => break,
         };
         match event {
-            // The previous segment is complete; now comes the state, not the changes that led to it.
+            // A relist ends the previous segment. It delivers the current state, not the changes that led to it.
             Ok(Event::Begin) => segment.take().into_iter().for_each(|whole| ledger.borrow_mut().watched_segment(whole)),
             Ok(Event::Complete(revision)) => segment = Some(Segment::beginning_at(revision)),
             Ok(Event::Progress(revision)) => segment.iter_mut().for_each(|segment| segment.reached(revision)),
@@ -246,7 +246,7 @@ async fn watch(
                 Some(key) if object.meta().namespace == NAMESPACE => {
                     ledger.borrow_mut().violation(format!("a watch reported that key {key} was removed"));
                 }
-                // An object of another client.
+                // The object belongs to another client.
                 _ => segment.iter_mut().for_each(|segment| segment.reached(revision)),
             },
             Err(error) => {
@@ -266,7 +266,7 @@ pub async fn read_back(client: &Client, ledger: &RefCell<Ledger>) -> anyhow::Res
     for map in &maps {
         if let Some(key) = key_of(&map.metadata.name) {
             let floor = ledger.floor(key);
-            ledger.read(key, floor, revision_of(map).context("a revision")?, "at the end");
+            ledger.read(key, floor, revision_of(map).context("parsing a revision")?, "at the end");
             found += 1;
         }
     }

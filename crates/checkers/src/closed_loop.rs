@@ -1,9 +1,11 @@
-//! A closed loop of load: a client sends its next request only when the last one is answered.
+//! A closed-loop load: a client sends its next request only after it has received the previous response.
 
 use std::time::{Duration, Instant};
 
-/// Has a client send one request after the other, with a pause after each, as long as `goes_on`. `ask` gives the client
-/// back with the answer; `note` receives when each request began, and its answer.
+/// Sends requests one at a time while `should_continue` returns `true`, with `pause` after each.
+///
+/// `send` returns the client along with the response. `record` receives the start time and the response of each
+/// request.
 pub async fn closed_loop<C, A, F: Future<Output = (C, A)>>(
     mut client: C,
     pause: Duration,

@@ -1,9 +1,9 @@
-//! A counter that several clients increment side by side, each with a conditional write: no step may be lost or
-//! executed twice, and no read may return a value that was never current during the read.
+//! A counter that several clients increment concurrently with conditional writes. No increment may be lost or applied
+//! twice, and a read must return a value that was current at some time during the read.
 //!
-//! This is a complete linearizability check. Each value is written once, so it was current from some moment after its
-//! step began until some moment before the next step was acknowledged. A read must overlap that time, and successive
-//! reads may not go back.
+//! This is a complete linearizability check. Each value is written once, so it became current after its increment
+//! started and stopped being current before the next increment was acknowledged. A read must overlap that period, and
+//! successive reads must not decrease.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -16,23 +16,23 @@ use tokio_util::sync::CancellationToken;
 
 const NAME: &str = "counter";
 const VALUE: &str = "value";
-/// The pause between two steps of one client.
+/// The pause between two increments by one client.
 const PAUSE: Duration = Duration::from_millis(5);
-/// The maximum number of reported contradictions.
+/// The maximum number of reported violations.
 const TOLD: usize = 10;
 
-/// The counter and the answers to its clients.
+/// The counter and the responses that its clients received.
 pub struct Counter {
     clients: usize,
     book: RefCell<Book>,
-    /// The number of steps with an unknown outcome.
+    /// The number of increments with an unknown outcome.
     unknown: Cell<u64>,
 }
 
-/// The recorded steps and reads.
+/// The recorded increments and reads.
 #[derive(Default)]
 struct Book {
-    /// The steps by the value that they write.
+    /// The increments, by the value that they write.
     steps: BTreeMap<u64, Increment>,
     reads: Vec<Read>,
 }
@@ -40,11 +40,11 @@ struct Book {
 /// One increment of the counter.
 #[derive(Debug, Clone, Copy)]
 struct Increment {
-    /// When the first client began to try it.
+    /// When the first client attempted the increment.
     began: Instant,
-    /// When it was acknowledged.
+    /// When the increment was first acknowledged.
     acknowledged: Option<Instant>,
-    /// The number of clients that got an acknowledgement.
+    /// The number of clients that received an acknowledgement.
     times: u32,
 }
 
@@ -61,7 +61,7 @@ impl Counter {
         Self { clients, book: RefCell::default(), unknown: Cell::new(0) }
     }
 
-    /// Increments the counter until `enough`.
+    /// Increments the counter until `cancel` is cancelled.
     pub async fn count(&self, client: &Client, enough: &CancellationToken) -> anyhow::Result<()> {
         let mut map = ConfigMap::default();
         map.metadata.name = NAME.to_owned();
@@ -91,7 +91,7 @@ impl Counter {
         }
     }
 
-    /// Returns the number of acknowledged steps, and all contradictions.
+    /// Returns the number of acknowledged increments and all violations.
     pub async fn judge(&self, client: &Client) -> anyhow::Result<(u64, Vec<String>)> {
         let began = Instant::now();
         let number = value(&maps(client).get(NAME).await?);
@@ -126,7 +126,7 @@ impl Book {
         }
         if number > done + unknown {
             let text =
-                format!("a counter is at {number} after {done} acknowledged steps and {unknown} without an answer");
+                format!("a counter is at {number} after {done} acknowledged steps and {unknown} without a response");
             found.push(text);
         }
         for (to, step) in self.steps.iter().filter(|(_, step)| step.times > 1) {
@@ -146,10 +146,10 @@ impl Book {
         }
         let gone = self.steps.get(&(value + 1)).and_then(|next| next.acknowledged)?;
         (gone < read.began)
-            .then(|| format!("a read of a counter showed {value} after the step to the next was acknowledged"))
+            .then(|| format!("a read of a counter showed {value} after the next step was acknowledged"))
     }
 
-    /// Returns an error if a read returned less than another that had ended before it began.
+    /// Returns an error if a read returned a lower value than a read that finished before it started.
     fn going_back(&self) -> Option<String> {
         let mut by_end: Vec<&Read> = self.reads.iter().collect();
         by_end.sort_by_key(|read| read.ended);
@@ -180,7 +180,8 @@ fn value(map: &ConfigMap) -> u64 {
 mod tests {
     use super::*;
 
-    /// Steps of (value, began, acknowledged) and reads of (value, began, ended), in milliseconds.
+    /// Returns the number of violations. `steps` are (value, started, acknowledged) and `reads` are (value, started,
+    /// ended), in milliseconds.
     fn check(steps: &[(u64, u64, u64)], reads: &[(u64, u64, u64)], number: u64) -> usize {
         let start = Instant::now();
         let at = |milliseconds| start + Duration::from_millis(milliseconds);
@@ -196,7 +197,7 @@ mod tests {
     #[test]
     fn what_can_have_been_so_is_no_contradiction() {
         let steps = [(1, 10, 20), (2, 30, 40)];
-        // During a step, both values are possible.
+        // During an increment, both values are possible.
         for read in
             [(0, 0, 5), (0, 12, 15), (1, 12, 15), (1, 25, 28), (1, 32, 35), (2, 32, 35), (2, 50, 60), (0, 5, 50)]
         {

@@ -1,5 +1,5 @@
-//! A client whose kind comes, changes and goes: whoever answers, no object is read or written by a schema that had been
-//! replaced before the request.
+//! A client that repeatedly creates, updates and deletes a CRD. It checks that no apiserver reads or writes an object
+//! with a schema that was replaced before the request.
 
 use std::cell::RefCell;
 use std::time::Duration;
@@ -15,34 +15,34 @@ use crate::ledger::Ledger;
 
 const GROUP: &str = "soak.example.com";
 const PLURAL: &str = "changelings";
-/// The pause before a request is sent again.
+/// The delay before a request is retried.
 const RETRY: Duration = Duration::from_millis(50);
 
-/// The state of the kind, as far as its only author knows it.
+/// The only client that changes the CRD, and what it knows of the CRD's state.
 struct Author {
     clients: Vec<Client>,
     kind: Kind,
-    /// The latest schema that was acknowledged; 0 while there is none.
+    /// The number of the latest acknowledged schema, or 0 if there is none.
     acknowledged: u64,
-    /// The latest schema that was sent.
+    /// The number of the latest schema that was sent.
     sent: u64,
-    /// How many objects were tried to make.
+    /// The number of attempted object creations.
     made: u64,
     used: Used,
 }
 
-/// What was done with the kind.
+/// The numbers of operations performed on the CRD.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Used {
-    /// Schemas that were acknowledged.
+    /// The number of acknowledged schemas.
     pub schemas: u64,
-    /// Objects that were written and read.
+    /// The number of objects that were written and read.
     pub objects: u64,
-    /// How often the kind was removed.
+    /// The number of times that the CRD was deleted.
     pub removals: u64,
 }
 
-/// Changes a kind of its own, and uses it, until `done`.
+/// Changes and uses a CRD until `done` is cancelled.
 pub async fn change_a_kind(client: &Client, ledger: &RefCell<Ledger>, done: CancellationToken) -> Used {
     let name = CustomName {
         group: GROUP.to_owned(),
@@ -70,7 +70,8 @@ pub async fn change_a_kind(client: &Client, ledger: &RefCell<Ledger>, done: Canc
     author.used
 }
 
-/// A schema whose number shows in every object: it has one field with a default, and prunes those of other schemas.
+/// Returns the CRD versions for schema `number`. The schema defaults one field named after its number and prunes all
+/// others, so every object shows which schema processed it.
 fn versions(number: u64) -> Value {
     let field = json!({"type": "boolean", "default": true});
     let spec = json!({"type": "object", "properties": {format!("by{number}"): field}});
@@ -78,7 +79,7 @@ fn versions(number: u64) -> Value {
     json!([{"name": "v1", "served": true, "storage": true, "schema": schema}])
 }
 
-/// Returns the number of the schema by which an object was written or read.
+/// Returns the number of the schema with which an object was written or read.
 fn schema_of(object: &Object) -> Option<u64> {
     let json = object.to_json();
     let field = json["spec"].as_object()?.keys().next()?;
@@ -86,7 +87,7 @@ fn schema_of(object: &Object) -> Option<u64> {
 }
 
 impl Author {
-    /// Any member.
+    /// Returns the client of a random member.
     fn client(&self) -> &Client {
         &self.clients[fastrand::usize(..self.clients.len())]
     }
@@ -95,7 +96,7 @@ impl Author {
         ResourceRef::object(Kind::CustomResourceDefinition, "", &format!("{PLURAL}.{GROUP}"))
     }
 
-    /// Defines the kind, or replaces its schema by the next one.
+    /// Creates the CRD, or replaces its schema with the next one.
     async fn define(&mut self) -> Option<String> {
         self.sent += 1;
         let number = self.sent;
@@ -117,7 +118,7 @@ impl Author {
         None
     }
 
-    /// Defines the kind, and accepts its names in the place of the controller.
+    /// Creates the CRD and marks it as established, because no controller runs here.
     async fn create(&self, number: u64) -> Result<(), Error> {
         let definition = json!({"metadata": {"name": format!("{PLURAL}.{GROUP}")}, "spec": {"group": GROUP,
             "scope": "Namespaced", "names": {"plural": PLURAL, "singular": "changeling", "kind": "Changeling"},
@@ -127,7 +128,7 @@ impl Author {
         let all = ResourceRef::collection(Kind::CustomResourceDefinition, "");
         let options = WriteOptions::default;
         match self.client().create(&all, manifest(&definition.into()), options()).await {
-            // An earlier attempt was executed after all, with another schema.
+            // An earlier attempt was applied after all, with another schema.
             Err(error) if error.is(Reason::AlreadyExists) => {
                 let patch = json!({"spec": {"versions": versions(number)}});
                 self.client().patch(&Self::definition(), &patch, options()).await?;
@@ -139,7 +140,7 @@ impl Author {
         self.client().patch(&Self::definition().part("status"), &status, options()).await.map(drop)
     }
 
-    /// Creates an object by one member and reads it by another.
+    /// Creates an object through one random member and reads it through another.
     async fn use_it(&mut self) -> Option<String> {
         self.made += 1;
         let (oldest, name) = (self.acknowledged, format!("it-{}", self.made));
@@ -159,7 +160,7 @@ impl Author {
             let schema = schema_of(&object);
             if schema.is_none_or(|schema| schema < oldest || schema > self.sent) {
                 return Some(format!(
-                    "an object was {verb} by schema {schema:?}, after {oldest} had been acknowledged"
+                    "an object was {verb} with schema {schema:?}, after {oldest} had been acknowledged"
                 ));
             }
         }
@@ -167,7 +168,7 @@ impl Author {
         None
     }
 
-    /// Removes the kind and its objects; nobody serves it from then on.
+    /// Deletes the CRD and its objects, and checks that the kind is no longer served.
     async fn remove(&mut self) -> Option<String> {
         let all = ResourceRef::collection(self.kind, "default");
         let emptied = self.client().delete_collection(&all, WriteOptions::default()).await;
@@ -178,10 +179,10 @@ impl Author {
         self.used.removals += 1;
         let object = Object::from_json(self.kind, json!({"metadata": {"name": "late"}, "spec": {}})).ok()?;
         let created = self.client().create(&all, manifest(&object), WriteOptions::default()).await;
-        created.is_ok().then(|| "an object was created of a kind that was gone".to_owned())
+        created.is_ok().then(|| "an object was created after its CRD was deleted".to_owned())
     }
 
-    /// Deletes the definition, whose finalizer belongs to a controller that is not here. Returns whether it is gone.
+    /// Deletes the CRD and removes its finalizer, because no controller runs here. Returns whether the CRD is gone.
     async fn forget(&self) -> bool {
         let definition = Self::definition();
         let kept = json!({"metadata": {"finalizers": null}});
@@ -196,7 +197,8 @@ impl Author {
     }
 }
 
-/// A kind that was acknowledged is served by every member; other failures are those of the faults around.
+/// Returns a violation for a not-found error, because every member must serve an acknowledged CRD. Other errors are
+/// caused by faults.
 fn missing(verb: &str, error: &Error) -> Option<String> {
     error.is(Reason::NotFound).then(|| format!("an object was not {verb}: {error}"))
 }

@@ -1,4 +1,4 @@
-//! The destination of clients' requests: an address, a host name and a path.
+//! The destination of client requests: an address, a host name and a path.
 
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
@@ -17,20 +17,20 @@ use tokio::net::{TcpSocket, TcpStream};
 /// The timeout of a request.
 const LIMIT: Duration = Duration::from_secs(5);
 
-/// Finds the address for a request; `None` if there is none now.
+/// Resolves the address for a request. Returns `None` if there is currently no address.
 type Resolve = Arc<dyn Fn() -> Option<SocketAddr> + Send + Sync>;
 
-/// A request that was not answered as it should.
+/// The error of a failed request.
 #[derive(Debug, thiserror::Error)]
 #[error("{problem:#}")]
 pub struct Lost {
-    /// The client's address on its connection, and the address that it was connected to; `None` without a connection.
+    /// The local and remote address of the connection, or `None` if no connection was established.
     pub connection: Option<(SocketAddr, SocketAddr)>,
-    /// What the client saw.
+    /// The error that the client saw.
     problem: anyhow::Error,
 }
 
-/// The destination of requests, and what they ask for.
+/// The address, host and path to which requests are sent.
 #[derive(Clone)]
 pub struct Destination {
     resolve: Resolve,
@@ -45,12 +45,12 @@ impl From<SocketAddr> for Destination {
 }
 
 impl Destination {
-    /// Requests for a path of a host. Each request finds its address anew, as with the name service of a cluster.
+    /// Creates a destination for `path` on `host`. Each request resolves its address again, as with cluster DNS.
     pub fn new(resolve: impl Fn() -> Option<SocketAddr> + Send + Sync + 'static, host: &str, path: &str) -> Self {
         Self { resolve: Arc::new(resolve), host: host.to_owned(), path: path.to_owned() }
     }
 
-    /// Sends one request on its own connection; any status other than 200 to 299 is an error.
+    /// Sends one request on a new connection. Any status other than 2xx is an error.
     pub async fn get(&self) -> Result<String, Lost> {
         let connection = OnceLock::new();
         let answer = match tokio::time::timeout(LIMIT, self.exchange(&connection)).await {
@@ -79,8 +79,10 @@ impl Destination {
     }
 }
 
-/// Connects, and notes the address of this end: by that, a node names the pod. The node may reset the connection before this
-/// process has seen that it was accepted, and the error takes the socket with it, so a second handle is kept.
+/// Connects and reports the local address, which nodes use to identify the pod that received the connection.
+///
+/// A node may reset the connection before `connect` returns, and the error consumes the socket. A duplicate handle
+/// keeps the local address readable.
 async fn connect(address: SocketAddr, note: impl FnOnce(SocketAddr)) -> io::Result<TcpStream> {
     let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }?;
     let kept = std::net::TcpStream::from(socket.as_fd().try_clone_to_owned()?);

@@ -1,11 +1,11 @@
-//! Records acknowledged writes, reads and watch events, and finds contradictions between them.
+//! Records acknowledged writes, reads and watch events, and finds consistency violations among them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-/// The maximum number of recorded contradictions.
+/// The maximum number of recorded violations.
 const KEPT: usize = 50;
 
 /// An acknowledged write.
@@ -18,18 +18,18 @@ struct Acknowledged {
 /// The events that one watch delivered without a gap.
 #[derive(Debug, Clone, Default)]
 pub struct Segment {
-    /// The segment is complete after this revision.
+    /// The segment covers the revisions after this one.
     from: u64,
-    /// The segment is complete up to this revision.
+    /// The segment covers the revisions up to and including this one.
     to: u64,
     /// The events by revision.
     events: BTreeMap<u64, Acknowledged>,
-    /// Revisions that came after a later one, or a second time.
+    /// The revisions that arrived out of order or more than once.
     out_of_order: Vec<u64>,
 }
 
 impl Segment {
-    /// Returns a segment for a watch that has delivered the state at this revision.
+    /// Creates a segment for a watch whose initial state is at `revision`.
     pub fn beginning_at(revision: u64) -> Self {
         Self { from: revision, to: revision, ..Self::default() }
     }
@@ -43,12 +43,12 @@ impl Segment {
         self.reached(revision);
     }
 
-    /// The last revision that the watch has reached.
+    /// Returns the last revision that the watch has reached.
     pub fn end(&self) -> u64 {
         self.to
     }
 
-    /// Records that there was no other event up to this revision.
+    /// Records that the watch has progressed to `revision` without further events.
     pub fn reached(&mut self, revision: u64) {
         self.to = self.to.max(revision);
     }
@@ -63,11 +63,11 @@ pub struct Ledger {
     segments: Vec<Segment>,
     start: Instant,
     last_acknowledged: Instant,
-    /// The contradictions found.
+    /// The violations found so far.
     pub violations: Vec<String>,
-    /// The number of acknowledged writes. Others may look at it while it grows.
+    /// The number of acknowledged writes, shared so that other tasks can follow the progress.
     pub acknowledged: Arc<AtomicU64>,
-    /// The number of writes without an answer.
+    /// The number of writes without a response.
     pub unknown: u64,
     /// The number of reads.
     pub reads: u64,
@@ -76,7 +76,7 @@ pub struct Ledger {
 }
 
 impl Ledger {
-    /// Creates the records for this many keys.
+    /// Creates a ledger for `keys` keys.
     pub fn new(keys: usize) -> Self {
         Self {
             writes: BTreeMap::new(),
@@ -102,7 +102,7 @@ impl Ledger {
         self.floors.len()
     }
 
-    /// Records a contradiction.
+    /// Records a violation.
     pub fn violation(&mut self, text: String) {
         if self.violations.len() < KEPT {
             self.violations.push(text);
@@ -126,17 +126,17 @@ impl Ledger {
         self.shown(key, revision);
     }
 
-    /// Returns the lowest revision that a read of this key may show if it begins now.
+    /// Returns the lowest revision that a read of `key` may return if it starts now.
     pub fn floor(&self, key: usize) -> u64 {
         self.floors[key]
     }
 
-    /// Records a read that began at this floor; `whom` names the member that answered.
+    /// Records a read that returned `revision` and started at `floor`. `source` describes where the read was sent.
     pub fn read(&mut self, key: usize, floor: u64, revision: u64, whom: &str) {
         self.reads += 1;
         if revision < floor {
             self.violation(format!(
-                "a read of key {key} showed revision {revision} after {floor} had been shown ({whom}, {:.3} s after the start)",
+                "a read of key {key} returned revision {revision} after {floor} had been seen ({whom}, {:.3} s after the start)",
                 self.start.elapsed().as_secs_f64()
             ));
         }
@@ -157,7 +157,7 @@ impl Ledger {
         self.segments.iter().map(|segment| segment.events.len() as u64).sum()
     }
 
-    /// Checks that every watch has delivered every acknowledged write of its time, with its value.
+    /// Checks that every watch delivered each acknowledged write within its range, with the right value.
     pub fn check_watches(&mut self) {
         let mut found = Vec::new();
         let out_of_order = self.segments.iter().flat_map(|segment| &segment.out_of_order);
@@ -197,7 +197,7 @@ mod tests {
         ledger.read(0, ledger.floor(0), 5, "");
         assert_eq!(ledger.violations.len(), 1);
         ledger.read(1, ledger.floor(1), 1, "");
-        assert_eq!(ledger.violations.len(), 1, "keys are apart");
+        assert_eq!(ledger.violations.len(), 1, "keys are independent");
     }
 
     #[test]

@@ -1,9 +1,11 @@
-//! Clients of a cluster that check every answer, and the recorder of its history. They know nothing about processes:
-//! the lab, the soak test and the simulation use the same ones.
+//! Cluster clients that verify every response, and the recorder of a cluster's history. They do not manage processes,
+//! so the lab, the soak test and the simulation all use them.
 //!
-//! `clients` write, read and watch keys, `ledger` records their answers, `counter` is a number that several clients
-//! increment, `checkers` runs all of these together. `traffic` sends requests in a `closed_loop` to a `destination`, such as
-//! the place where a `service` is reached. `recorder` records the history of the store, `agreement` compares the apiservers, `marker` makes watches report their progress.
+//! - [`clients`] write, read and watch keys, and [`ledger`] records their responses.
+//! - `counter` is a number that several clients increment. [`Checkers`] runs all these clients together.
+//! - [`traffic`] sends requests in a [`closed_loop`] to a [`Destination`], such as the address of a [`service`].
+//! - [`Recorder`] records the history of the store, and [`agreement`] compares the apiservers.
+//! - `marker` makes watches report their progress.
 
 pub mod agreement;
 mod checkers;

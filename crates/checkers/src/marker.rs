@@ -1,4 +1,5 @@
-//! A mark in the store: a write that makes every watch report its progress at once, instead of with its next bookmark.
+//! Writes a marker to the store, which makes every watch report its progress immediately instead of at its next
+//! bookmark.
 
 use squall_api::coordination::v1::Lease;
 use squall_api::meta::parse_resource_version;
@@ -6,13 +7,14 @@ use squall_client::{Api, Client, Error, Reason};
 
 const NAMESPACE: &str = "default";
 const NAME: &str = "squall-marker";
-/// A write that another has overtaken is tried again so often.
+/// The maximum number of attempts when the write conflicts with another.
 const ATTEMPTS: usize = 5;
 
-/// Writes a mark, and returns its revision. It looks like a won election, and elections make watches report.
+/// Writes a marker and returns its revision. The marker is a Lease transition, because elections make watches report
+/// their progress.
 pub async fn mark(client: &Client) -> Result<u64, Error> {
     let leases: Api<Lease> = Api::new(client.clone(), NAMESPACE);
-    let mut last = Error::Config("a mark was never tried".to_owned());
+    let mut last = Error::Config("no marker write was attempted".to_owned());
     for _ in 0..ATTEMPTS {
         match write(&leases).await {
             Ok(lease) => return Ok(parse_resource_version(&lease.metadata.resource_version)?),

@@ -1,4 +1,4 @@
-//! Records the history while it happens, from the journal: every change in order, across every failure.
+//! Records the history of a running cluster from the journal: every change, in order, despite failures.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -17,15 +17,16 @@ use tokio::task::JoinSet;
 
 use crate::marker::mark;
 
-/// The recorded kinds, by the collections of their keys.
+/// The recorded kinds, by the collection in their store keys.
 static KINDS: LazyLock<BTreeMap<String, Kind>> =
     LazyLock::new(|| Subject::kinds().into_iter().map(|kind| (kind.info().plural_group(), kind)).collect());
-/// The namespace of the Leases of elections. Those of nodes are not recorded.
+/// The namespace of the leader election Leases. Node Leases are not recorded.
 const ELECTIONS: &str = "kube-system";
 /// The timeout for the journal to reach a revision.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Returns the object at a key, as a client would have seen it at a revision; `None` if it is not recorded.
+/// Decodes the object at `key` as a client would have seen it at `revision`. Returns `None` if the object is not
+/// recorded.
 fn subject(key: &str, value: &Value, revision: u64) -> Result<Option<Subject>, squall_api::Error> {
     let (collection, rest) = key.split_once('/').unwrap_or((key, ""));
     let Some(kind) = KINDS.get(collection).copied() else { return Ok(None) };
@@ -43,7 +44,7 @@ pub struct Recorder {
     shared: Arc<Shared>,
     task: JoinSet<Error>,
     start: Instant,
-    /// The revision after which the recording begins.
+    /// The revision after which the recording starts.
     begin: u64,
 }
 
@@ -54,12 +55,12 @@ pub struct Witness {
 }
 
 impl Witness {
-    /// Calls `look` with the latest state.
+    /// Calls `read` with the latest state.
     pub fn look<T>(&self, look: impl FnOnce(&World) -> T) -> T {
         look(&self.shared.recorded().latest)
     }
 
-    /// Returns a counter that increases with each event.
+    /// Returns a receiver that is notified after each journal entry.
     #[must_use]
     pub fn news(&self) -> watch::Receiver<u64> {
         self.shared.news.subscribe()
@@ -68,21 +69,21 @@ impl Witness {
 
 struct Shared {
     recorded: Mutex<Recorded>,
-    /// Increases with each event.
+    /// A counter that increases with each journal entry.
     news: watch::Sender<u64>,
 }
 
 #[derive(Default)]
 struct Recorded {
-    /// The state with which the journal began.
+    /// The initial state of the journal.
     start: World,
     changes: BTreeMap<u64, Change>,
-    /// The authors of recorded changes, and of everything that elected leaders wrote.
+    /// The authors of the recorded changes and of every write by an elected leader.
     authors: BTreeMap<u64, Author>,
     latest: World,
-    /// The last revision of the journal; `None` before its state.
+    /// The last revision of the journal, or `None` until its initial state has been read.
     revision: Option<u64>,
-    /// Revisions that no apiserver's journal has.
+    /// The revisions that are missing from every apiserver's journal.
     missing: Option<RangeInclusive<u64>>,
 }
 
@@ -122,14 +123,14 @@ impl Recorded {
         Ok(())
     }
 
-    /// Returns whether only the time of a Lease changed.
+    /// Returns whether `object` is a Lease of which only the renewal time changed.
     fn is_renewal(&self, subject: &Subject) -> bool {
         let Subject::Lease(lease) = subject else { return false };
         let known = self.latest.lease(&lease.metadata.namespace, &lease.metadata.name);
         known.is_some_and(|known| election(known) == election(lease))
     }
 
-    /// Returns the last revision; `None` before the journal has begun.
+    /// Returns the last revision, or `None` until the journal has started. Fails if revisions are missing.
     fn complete(&self) -> anyhow::Result<Option<u64>> {
         if let Some(missing) = &self.missing {
             bail!("no apiserver's journal has the revisions {} to {}", missing.start(), missing.end());
@@ -137,7 +138,7 @@ impl Recorded {
         Ok(self.revision)
     }
 
-    /// Returns the history of a range of revisions. Earlier changes belong to its start.
+    /// Returns the history of a range of revisions. Earlier changes become part of its initial state.
     fn history(&mut self, range: RangeInclusive<u64>) -> History {
         let (start, authors) = (std::mem::take(&mut self.start), std::mem::take(&mut self.authors));
         let mut history = History { start, authors, ..History::default() };
@@ -193,7 +194,7 @@ impl Recorder {
         self.start
     }
 
-    /// Waits until `found` returns a value for the latest state, and returns it.
+    /// Waits until `found` returns a value for the latest state, and returns that value.
     pub async fn until<T>(
         &mut self,
         what: &str,
@@ -219,7 +220,7 @@ impl Recorder {
                 }
                 tokio::select! {
                     Some(ended) = self.task.join_next() => bail!("the recording ended: {ended:?}"),
-                    changed = news.changed() => changed.context("the recorder is gone")?,
+                    changed = news.changed() => changed.context("the recorder has stopped")?,
                 }
             }
         };
@@ -229,7 +230,7 @@ impl Recorder {
         }
     }
 
-    /// Returns the history up to now and the revisions that it covers; an error if any change was missed.
+    /// Returns the history so far and the revisions that it covers. Fails if any change was missed.
     pub async fn finish(&mut self) -> anyhow::Result<(RangeInclusive<u64>, History)> {
         let now = mark(&self.client).await?;
         self.until_revision(now).await?;
@@ -240,12 +241,12 @@ impl Recorder {
     }
 }
 
-/// Follows the journal until it fails for good.
+/// Follows the journal until it fails permanently.
 async fn record(mut journal: Journal, shared: Arc<Shared>, start: Instant) -> Error {
     loop {
         let taken = match journal.next().await {
             Ok(Some(step)) => shared.recorded().take(step, journal.player(), start.elapsed()),
-            // It ends only when it fails.
+            // A followed journal ends only with an error.
             Ok(None) => continue,
             Err(error) => return error,
         };

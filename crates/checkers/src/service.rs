@@ -1,4 +1,4 @@
-//! The address at which a client in the cluster reaches a service.
+//! Finds the address at which a client inside the cluster reaches a Service.
 
 use std::net::SocketAddr;
 
@@ -7,23 +7,24 @@ use squall_client::{Api, Client, TimedOut, wait_for};
 
 use crate::traffic;
 
-/// The addresses of a service.
+/// How a client reaches a Service.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Frontend<'a> {
-    /// At its own address, where each connection gets one of its endpoints.
+    /// Through the cluster IP, which forwards each connection to one endpoint.
     Cluster(SocketAddr),
-    /// At its endpoints themselves, by this port of the service: it has no address of its own.
+    /// Directly at the endpoints of this Service port, because the Service is headless.
     Endpoints(&'a ServicePort),
 }
 
-/// Returns where a client in the cluster reaches a port of a service: a name, a number, or without either the first one.
+/// Returns where a client inside the cluster reaches a Service port. `port` is a name or a number, and defaults to the
+/// first port that is not UDP.
 ///
 /// # Errors
-/// If there is no such port, or if the service is a name for something outside the cluster.
+/// Returns an error if there is no such port, or if the Service is of type `ExternalName`.
 pub fn frontend<'a>(service: &'a Service, port: Option<&str>) -> Result<Frontend<'a>, String> {
     let (name, spec) = (&service.metadata.name, &service.spec);
     if spec.r#type == "ExternalName" {
-        return Err(format!("the service {name} only names {}, which is outside the cluster", spec.external_name));
+        return Err(format!("the service {name} is an alias for {}, which is outside the cluster", spec.external_name));
     }
     let is_meant = |found: &&ServicePort| match port {
         Some(port) => found.name == port || found.port.to_string() == port,
@@ -43,17 +44,17 @@ pub fn frontend<'a>(service: &'a Service, port: Option<&str>) -> Result<Frontend
     }
 }
 
-/// Waits until a service answers, and returns its address in the cluster.
+/// Waits until a Service responds, and returns its cluster address.
 pub async fn address(client: &Client, namespace: &str, name: &str) -> Result<SocketAddr, TimedOut> {
     let services: Api<Service> = Api::new(client.clone(), namespace);
-    wait_for("the service to answer", || async {
+    wait_for("the service to respond", || async {
         let service = services.get(name).await.map_err(|error| error.to_string())?;
         match frontend(&service, None)? {
             Frontend::Cluster(address) => match traffic::get(address).await {
                 Ok(_) => Ok(address),
                 Err(error) => Err(format!("{address}: {error:#}")),
             },
-            Frontend::Endpoints(_) => Err(format!("the service {name} has no address of its own")),
+            Frontend::Endpoints(_) => Err(format!("the service {name} is headless")),
         }
     })
     .await
@@ -89,7 +90,7 @@ mod tests {
         assert_eq!(found("ClusterIP", "127.90.64.3", Some("metrics")), "127.90.64.3:9090");
         assert_eq!(found("ClusterIP", "127.90.64.3", Some("9090")), "127.90.64.3:9090");
         assert_eq!(found("ClusterIP", "None", Some("http")), "endpoints by http");
-        let outside = "the service web only names example.com, which is outside the cluster";
+        let outside = "the service web is an alias for example.com, which is outside the cluster";
         assert_eq!(found("ExternalName", "", None), outside);
         let missing = "the service web has no port https; it has: 53 dns, 80 http, 9090 metrics";
         assert_eq!(found("ClusterIP", "127.90.64.3", Some("https")), missing);

@@ -1,4 +1,5 @@
-//! Clients of a service: each sends one request after the other, each on its own connection, and all are counted.
+//! Load clients for a Service. Each client sends requests one at a time, each on a new connection, and all results are
+//! counted.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -11,26 +12,26 @@ use tokio::task::JoinSet;
 use crate::closed_loop::closed_loop;
 use crate::destination::{Destination, Lost};
 
-/// The usual time between the answer to a client and its next request.
+/// The default delay between a response and the client's next request.
 pub const PAUSE: Duration = Duration::from_millis(5);
-/// The number of failures whose errors are kept; the others are only counted.
+/// The maximum number of failures whose errors are stored. Further failures are only counted.
 const KEPT_FAILURES: usize = 20;
 
 /// The results of the requests.
 #[derive(Debug, Clone, Default)]
 pub struct Tally {
-    /// The number of answers by version, which is the third word of the answer.
+    /// The number of successful requests, by the version in the response (see [`version_of`]).
     pub by_version: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
     /// The errors of the first failed requests.
     pub failures: Vec<String>,
-    /// The longest time until an answer.
+    /// The slowest response time.
     pub slowest: Duration,
 }
 
 impl Tally {
-    /// Returns the number of answered requests.
+    /// Returns the number of successful requests.
     #[must_use]
     pub fn answered(&self) -> usize {
         self.by_version.values().sum()
@@ -52,7 +53,7 @@ impl Tally {
     }
 }
 
-/// Returns the version that gave an answer: its third word.
+/// Returns the version in a response body, which is its third word.
 #[must_use]
 pub fn version_of(answer: &str) -> &str {
     answer.split(' ').nth(2).unwrap_or_default()
@@ -61,13 +62,13 @@ pub fn version_of(answer: &str) -> &str {
 /// One request and its result.
 #[derive(Debug, Clone)]
 pub struct Request {
-    /// When the request began.
+    /// When the request started.
     pub at: Instant,
-    /// The time until the answer or the error.
+    /// The time until the response or the error.
     pub took: Duration,
-    /// The answer or the error.
+    /// The response body or the error.
     pub answer: Result<String, String>,
-    /// The two ends of the connection of a failed request, if it had one: the client's first.
+    /// The local and remote address of the connection of a failed request, if it had one.
     pub connection: Option<(SocketAddr, SocketAddr)>,
 }
 
@@ -80,20 +81,20 @@ pub struct Traffic {
 #[derive(Default)]
 struct Book {
     tally: Tally,
-    /// Every request, if they are recorded.
+    /// Every request, if recording is enabled.
     requests: Option<Vec<Request>>,
-    /// No more requests are started.
+    /// Whether the clients must stop sending requests.
     is_over: bool,
 }
 
 impl Traffic {
-    /// Starts this many clients of an address.
+    /// Starts `clients` clients that send requests to `to`.
     #[must_use]
     pub fn start(to: impl Into<Destination>, clients: usize) -> Self {
         Self::begin(&to.into(), clients, PAUSE, Book::default())
     }
 
-    /// Like `start`, and records every request. Each client pauses after each answer.
+    /// Like [`Self::start`], but records every request and waits for `pause` after each response.
     #[must_use]
     pub fn recorded(to: impl Into<Destination>, clients: usize, pause: Duration) -> Self {
         Self::begin(&to.into(), clients, pause, Book { requests: Some(Vec::new()), ..Book::default() })
@@ -129,7 +130,7 @@ impl Traffic {
         self.end_with_requests().await.0
     }
 
-    /// Like `end`, and returns every recorded request.
+    /// Like [`Self::stop`], but also returns every recorded request.
     pub async fn end_with_requests(mut self) -> (Tally, Vec<Request>) {
         self.book.lock().is_over = true;
         // Each request has its own timeout.
@@ -151,7 +152,7 @@ impl Book {
     }
 }
 
-/// Sends one request to an address; any status other than 200 to 299 is an error.
+/// Sends one request to `address`. Any status other than 2xx is an error.
 pub async fn get(address: SocketAddr) -> anyhow::Result<String> {
     Ok(Destination::from(address).get().await?)
 }

@@ -1,8 +1,8 @@
-//! Examples in the help of commands. They name this program as the user has called it.
+//! Formats the examples in command help, using the name by which the user invoked the binary.
 
 use squall_cluster::own_name;
 
-/// Returns examples with a heading. Each is what a user types after the name of this program.
+/// Formats examples under a heading. Each line holds the arguments after the binary's name.
 #[must_use]
 pub fn examples(lines: &[&str]) -> String {
     let (heading, name) = (if lines.len() == 1 { "Example:" } else { "Examples:" }, own_name());
@@ -10,7 +10,7 @@ pub fn examples(lines: &[&str]) -> String {
     heading.to_owned() + &lines
 }
 
-/// Returns a text with examples below it.
+/// Returns `text` followed by the formatted examples.
 #[must_use]
 pub fn examples_below(text: &str, lines: &[&str]) -> String {
     format!("{text}\n\n{}", examples(lines))

@@ -1,10 +1,12 @@
 //! The crash lab: injects faults into clusters and records the results.
 //!
-//! A `scenario` lists what users do, which `faults` occur when, and what is expected. The `stage` runs it on its own
-//! cluster; the referee judges it; `report` formats the result. `random` draws scenarios, `demo` is a rollout under
-//! load with both leaders killed, `soak` tests the store for any length of time. `explore` tries each
-//! crash point of a controller. `tap` breaks single requests, `objects` follows those of every kind, and `help` writes the examples of
-//! commands.
+//! - [`scenario`] defines what users do, which [`faults`] occur when, and what is expected.
+//! - [`runner`] runs a scenario on its own cluster. The referee judges the run, and [`report`] formats the result.
+//! - [`random`] generates scenarios. [`demo`] is a rollout under load in which both leaders are killed.
+//! - [`soak`] tests the store for any length of time.
+//! - `explore` tests a controller by crashing it at each write.
+//! - [`tap`] injects faults into individual requests, and [`objects`] watches objects of every kind.
+//! - [`help`] formats the examples in command help.
 
 pub mod bench;
 pub mod demo;

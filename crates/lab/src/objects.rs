@@ -1,4 +1,5 @@
-//! Objects of every kind, those that users define among them, as JSON: every change from the journal, and the latest state.
+//! Follows the journal and provides every change and the latest state of objects as JSON. Covers every kind, including
+//! custom resources.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,41 +16,41 @@ use tokio::task::JoinSet;
 
 use crate::tap::LEADER;
 
-/// They change by the clock.
+/// The resources that are skipped because they change continuously.
 const LEFT_OUT: [&str; 3] = ["events", "events.events.k8s.io", "leases.coordination.k8s.io"];
 
-/// The objects that exist, by their keys in the store.
+/// The existing objects, by store key.
 pub type State = BTreeMap<Arc<str>, Change>;
 
-/// A change of an object.
+/// A change to an object.
 #[derive(Debug, Clone)]
 pub struct Change {
-    /// The revision that it made.
+    /// The revision of the change.
     pub revision: u64,
-    /// When it was read.
+    /// When the change was read from the journal.
     pub at: Instant,
-    /// `pods/default/web`.
+    /// The store key, such as `pods/default/web`.
     pub key: Arc<str>,
     /// The kind of the object.
     pub kind: Kind,
-    /// The object afterwards, or before it went.
+    /// The object after the change, or its last state if it was deleted.
     pub object: Arc<Value>,
-    /// Whether it went.
+    /// Whether the object was deleted.
     pub is_gone: bool,
-    /// Whether it came.
+    /// Whether the object was created.
     pub is_new: bool,
-    /// The writer; empty for what was there at the beginning.
+    /// The user who made the change. Empty for objects in the journal's initial state.
     pub user: String,
 }
 
 impl Change {
-    /// Returns a text of its object's metadata, such as `name`; empty if there is none.
+    /// Returns a string field of the object's metadata, such as `name`, or an empty string if it is unset.
     #[must_use]
     pub fn meta(&self, field: &str) -> &str {
         squall_api::manifest::meta(&self.object, field)
     }
 
-    /// Makes a state the one after this change.
+    /// Applies the change to `state`.
     pub fn apply(&self, state: &mut State) {
         match self.is_gone {
             true => state.remove(&self.key),
@@ -58,29 +59,29 @@ impl Change {
     }
 }
 
-/// All that has been read.
+/// Everything that has been read from the journal so far.
 #[derive(Debug, Default)]
 pub struct Read {
     /// The changes, in order.
     pub changes: Vec<Change>,
-    /// The state after them.
+    /// The state after the last change.
     pub state: State,
-    /// The revision that the journal has come to.
+    /// The latest revision read.
     pub revision: u64,
-    /// Why it is not read any further, if so.
+    /// The error that stopped the reading, if any.
     pub failure: Option<String>,
-    /// The kinds that users have defined, by their collections.
+    /// The custom kinds, by collection name.
     defined: BTreeMap<String, Kind>,
 }
 
-/// Follows the journal until it is dropped.
+/// Follows the journal until dropped.
 pub struct Objects {
     read: Arc<Mutex<Read>>,
     _task: JoinSet<()>,
 }
 
 impl Objects {
-    /// Begins to read the journal from its beginning.
+    /// Starts reading the journal from the beginning.
     #[must_use]
     pub fn follow(client: &Client) -> Self {
         let (read, mut task, client) = (Arc::<Mutex<Read>>::default(), JoinSet::new(), client.clone());
@@ -92,7 +93,7 @@ impl Objects {
         Self { read, _task: task }
     }
 
-    /// Returns what has been read. Nothing more is read meanwhile.
+    /// Returns what has been read so far. Reading pauses while the guard is held.
     pub fn read(&self) -> MutexGuard<'_, Read> {
         self.read.lock()
     }
@@ -101,10 +102,10 @@ impl Objects {
 async fn follow(client: &Client, read: &Mutex<Read>) -> anyhow::Result<std::convert::Infallible> {
     let mut journal = client.journal(0, true);
     loop {
-        let step = journal.next().await?.context("it has ended")?;
+        let step = journal.next().await?.context("the stream ended")?;
         let mut read = read.lock();
         match step {
-            Step::Missing(revisions) if read.revision > 0 => bail!("it lacks the revisions {revisions:?}"),
+            Step::Missing(revisions) if read.revision > 0 => bail!("revisions {revisions:?} are missing"),
             Step::Missing(_) => {}
             Step::State => {
                 for (key, value) in journal.player().values() {

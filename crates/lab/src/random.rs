@@ -1,4 +1,4 @@
-//! Random scenarios: user actions, faults, their times and durations. The seed determines everything.
+//! Generates random scenarios. The seed determines the user actions, the faults and their timing.
 
 use std::time::Duration;
 
@@ -11,14 +11,14 @@ use crate::scenario::{Rolled, Rollout, Scenario, Shape, StartLoad, Step};
 const DEPLOYMENT: &str = "kubia";
 const ARM: &str = "random";
 const VERSIONS: [&str; 3] = ["luksa/kubia:v1", "luksa/kubia:v2", "luksa/kubia:v4"];
-/// How long a fault lasts, in milliseconds.
+/// The range of fault durations, in milliseconds.
 const LASTING: std::ops::Range<u64> = 1_500..4_000;
-/// The pauses between two faults of a track, and between two user actions, in milliseconds.
+/// The range of pauses between two faults of a track or two user actions, in milliseconds.
 const PAUSES: std::ops::Range<u64> = 500..3_000;
-/// The timeout for the final state.
+/// The timeout for reaching the final state.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Returns the scenario of this seed, with user actions and faults for this duration.
+/// Generates the scenario for `seed`, with user actions and faults that span `duration`.
 #[must_use]
 pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     let mut random = Rng::with_seed(seed);
@@ -27,7 +27,7 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
         rolled_out(None),
         Step::Load(StartLoad { load: Load::of(DEPLOYMENT, 2), within: PATIENCE }),
     ];
-    // Process faults come one after the other, and so do all other faults, so that each fault finds its victim.
+    // Faults within a track never overlap, so that each fault finds its victim.
     for (track, name) in [(Track::Processes, "process"), (Track::Others, "other")] {
         let drawn = faults(&mut random, duration, track);
         let named = drawn.map(|(number, step)| FaultStep { name: format!("{name}-{number}"), ..step });
@@ -49,8 +49,8 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     Scenario {
         name: format!("random-{seed}"),
         title: format!("A random scenario from seed {seed}"),
-        explain: "Users change a Deployment again and again, and clients write and read, during random faults. \
-                  In the end the Deployment matches its users' last changes, and no acknowledged write is lost."
+        explain: "Users repeatedly change a Deployment, and clients read and write, while random faults occur. \
+                  At the end, the Deployment must match the last changes, and no acknowledged write may be lost."
             .to_owned(),
         cluster: Shape { checkers: 2, ..Shape::default() },
         limit: duration + 2 * PATIENCE,
@@ -70,7 +70,7 @@ pub fn scenario(seed: u64, duration: Duration) -> Scenario {
     }
 }
 
-/// Returns the scenario with only these faults, by their place among all.
+/// Returns the scenario with only the faults whose indexes are in `kept`.
 #[must_use]
 pub fn with_faults(scenario: &Scenario, kept: &[usize]) -> Scenario {
     let mut scenario = scenario.clone();
@@ -99,7 +99,7 @@ fn rolled_out(image: Option<&str>) -> Step {
     Step::until(rolled(image), PATIENCE)
 }
 
-/// Returns faults in sequence, each after the previous one is healed.
+/// Generates a sequence of faults, each starting after the previous one is healed.
 fn faults(random: &mut Rng, duration: Duration, track: Track) -> impl Iterator<Item = (usize, FaultStep)> + use<> {
     let rows: Vec<Row> = faults::all().into_iter().filter(|row| row.track == track).collect();
     let mut steps = Vec::new();
@@ -119,7 +119,7 @@ fn faults(random: &mut Rng, duration: Duration, track: Track) -> impl Iterator<I
     (1..).zip(steps)
 }
 
-/// Draws a fault, by the weights of the list.
+/// Generates a fault, choosing its type by weight.
 fn draw(random: &mut Rng, rows: &[Row]) -> Fault {
     let mut number = random.u32(..rows.iter().map(|row| row.weight).sum::<u32>());
     let chosen = rows.iter().find(|row| match number.checked_sub(row.weight) {
@@ -129,11 +129,11 @@ fn draw(random: &mut Rng, rows: &[Row]) -> Fault {
         }
         None => true,
     });
-    // The number is below the sum of the weights, so that one is always found.
+    // The number is below the sum of the weights, so a type is always found.
     (chosen.unwrap_or(&rows[0]).draw)(random)
 }
 
-/// Returns the user actions, with pauses.
+/// Generates user actions separated by pauses.
 fn doings(random: &mut Rng, duration: Duration) -> Vec<Step> {
     let mut steps = Vec::new();
     let mut left = duration;
@@ -151,7 +151,7 @@ fn doings(random: &mut Rng, duration: Duration) -> Vec<Step> {
             _ if random.bool() => format!("rollout pause deployment {DEPLOYMENT}"),
             _ => format!("rollout resume deployment {DEPLOYMENT}"),
         };
-        // An action that fails because no apiserver answers is skipped.
+        // Ignore the exit code, because an action fails while no apiserver responds.
         steps.push(Step::ctl(&format!("{line} --request-timeout=5s"), Exit::Any));
     }
     steps

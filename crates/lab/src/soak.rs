@@ -1,5 +1,7 @@
-//! The soak: clients write and read while apiservers are killed, frozen, restarted and cut off from each other at random.
-//! No acknowledged write may be lost, no read may go back, and no watch may miss a change. A scenario drawn from a seed.
+//! The soak test: clients write and read while apiservers are killed, frozen, restarted and partitioned at random. No
+//! acknowledged write may be lost, no read may return older data than an earlier read, and no watch may miss a change.
+//!
+//! A soak is a scenario generated from a seed.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -14,21 +16,21 @@ use crate::faults::{Cut, Fault, Kill, LinkEnd, Pause, Terminate, Victim};
 use crate::scenario::{Arm, Condition, Count, FaultStep, Healing, Moment, Scenario, Shape, Step};
 use crate::stage::Record;
 
-/// The pauses before each fault, in milliseconds.
+/// The range of pauses before each fault, in milliseconds.
 const PAUSES: std::ops::Range<u64> = 100..1_000;
-/// The time that a fault lasts, in milliseconds.
+/// The range of fault durations, in milliseconds.
 const LASTING: std::ops::Range<u64> = 100..2_000;
-/// The longest soak by time, in milliseconds: a day.
+/// The maximum duration of a timed soak, in milliseconds: one day.
 pub const LONGEST_MS: u64 = 24 * 3_600 * 1_000;
 /// The timeout for the writes between two faults.
 const PATIENCE: Duration = Duration::from_secs(3_600);
 
-/// The size of a soak.
+/// The parameters of a soak.
 #[derive(Debug, Clone, Copy)]
 pub struct Plan {
-    /// Determines the faults and their times.
+    /// The seed that determines the faults and their timing.
     pub seed: u64,
-    /// When it is enough.
+    /// When the soak ends.
     pub length: Length,
     /// The number of clients that write, each to its own keys.
     pub writers: usize,
@@ -41,14 +43,14 @@ pub struct Plan {
 /// The length of a soak.
 #[derive(Debug, Clone, Copy)]
 pub enum Length {
-    /// Until so much has happened.
+    /// The soak ends after a fixed amount of work.
     Work {
-        /// At least this many writes are acknowledged.
+        /// The minimum number of acknowledged writes.
         writes: u64,
-        /// This many faults are injected, spread evenly over the writes.
+        /// The number of faults, spread evenly over the writes.
         faults: u64,
     },
-    /// Until someone says that it is enough, for at most this long. One fault follows the other.
+    /// The soak injects faults back to back until it is cancelled, for at most this long.
     Time(Duration),
 }
 
@@ -58,15 +60,15 @@ pub enum Length {
 pub struct Report {
     /// The seed of the plan.
     pub seed: u64,
-    /// Everything that did not hold; empty if all held.
+    /// Every violation. Empty if the soak passed.
     pub violations: Vec<String>,
-    /// Acknowledged writes.
+    /// The number of acknowledged writes.
     pub acknowledged: u64,
-    /// Writes without an answer; their outcome was read back.
+    /// The number of writes without a response, whose outcome was read back.
     pub unknown: u64,
-    /// Reads that were checked.
+    /// The number of reads that were checked.
     pub reads: u64,
-    /// Watch events that were checked.
+    /// The number of watch events that were checked.
     pub watched: u64,
     /// The number of faults of each kind.
     pub faults: Vec<(String, u64)>,
@@ -76,15 +78,15 @@ pub struct Report {
     pub longest_silence_seconds: f64,
 }
 
-/// Whether a fault lasts for a while.
+/// How long a fault stays active.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Lasting {
     AWhile,
-    /// It is healed as soon as it has landed.
+    /// The fault is healed as soon as it has taken effect.
     NoTime,
 }
 
-/// Draws a fault of a kind.
+/// Generates a fault of one kind.
 type Draw = fn(&mut Rng, apiservers: usize) -> Fault;
 
 /// The kinds of faults.
@@ -112,7 +114,7 @@ fn cut_off(random: &mut Rng, apiservers: usize) -> Cut {
     Cut::between(LinkEnd::Victim(one(random, apiservers)), LinkEnd::Any)
 }
 
-/// Messages from one member to another are lost; those in the other direction arrive.
+/// Drops the messages from one member to another. Messages in the other direction still arrive.
 fn cut_one_way(random: &mut Rng, apiservers: usize) -> Cut {
     let from = random.usize(..apiservers);
     let to = (from + random.usize(1..apiservers.max(2))) % apiservers;
@@ -123,13 +125,13 @@ impl Length {
     fn faults(self) -> u64 {
         match self {
             Self::Work { faults, .. } => faults,
-            // As many as fit, if each is as short as can be.
+            // Generate enough faults to fill the time even if each takes the minimum.
             Self::Time(time) => u64::try_from(time.as_millis()).unwrap_or(u64::MAX).min(LONGEST_MS) / PAUSES.start + 1,
         }
     }
 }
 
-/// The steps of one fault: a pause, the fault, and its healing.
+/// Returns the steps of one fault: a pause, the injection and the healing.
 fn fault(number: u64, random: &mut Rng, apiservers: usize) -> Vec<Step> {
     let (kind, lasting, draw) = KINDS[random.usize(..KINDS.len())];
     let name = format!("{kind}-{number}");
@@ -144,7 +146,7 @@ fn fault(number: u64, random: &mut Rng, apiservers: usize) -> Vec<Step> {
     steps
 }
 
-/// The scenario of a plan, on this many apiservers.
+/// Returns the scenario for `plan` on a cluster with `apiservers` apiservers.
 #[must_use]
 pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
     let mut random = Rng::with_seed(plan.seed);
@@ -177,7 +179,7 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
     Scenario {
         name: "soak".to_owned(),
         title: format!("A soak from seed {}", plan.seed),
-        explain: "Clients write, read and watch while apiservers die, freeze and lose each other.".to_owned(),
+        explain: "Clients write, read and watch while apiservers are killed, frozen and partitioned.".to_owned(),
         cluster: shape,
         limit: PATIENCE * 24,
         settle: Duration::from_secs(60),
@@ -197,7 +199,7 @@ pub fn scenario(plan: &Plan, apiservers: usize) -> Scenario {
 }
 
 impl Report {
-    /// The result of a played soak.
+    /// Summarizes a finished soak.
     #[must_use]
     pub fn of(plan: &Plan, record: &Record) -> Self {
         let checked = record.verdict.checked.clone().unwrap_or_default();

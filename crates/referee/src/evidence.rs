@@ -1,6 +1,7 @@
-//! The evidence of a scenario beside its history: arms, requests, faults with their receipts, leaders, checkers.
+//! The observations of a scenario other than its history: arms, requests, faults and their receipts, leaders, and
+//! checker results.
 //!
-//! Times count from the start of the recording.
+//! All times are relative to the start of the recording.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -9,56 +10,57 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize, Serializer};
 
-/// One arm of a scenario.
+/// The record of one arm of a scenario.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ArmRecord {
     /// The arm's name.
     pub name: String,
-    /// Its namespace, if that has another name.
+    /// The arm's namespace, if it differs from the arm's name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub namespace: Option<String>,
-    /// The error of the step that ended the arm early. Nothing is expected of such an arm.
+    /// The error that stopped the arm early. The expectations of a stopped arm are not checked.
     pub stopped: Option<Problem>,
-    /// The steps that were begun, in order.
+    /// The steps that were started, in order.
     pub steps: Vec<StepRecord>,
     /// Each expectation, and whether it held.
     pub expected: Vec<Expected>,
-    /// The service that its load was for; `None` without a load.
+    /// The Service under load, or `None` if the arm had no load.
     pub loaded: Option<Loaded>,
-    /// The requests of its load.
+    /// The requests of the arm's load.
     pub requests: Requests,
-    /// Failed client requests are the point of the arm and do not degrade the verdict.
+    /// Whether failed client requests are expected in this arm and do not degrade the verdict.
     pub clients_may_fail: bool,
-    /// The numbers of ready pods that it never falls below.
+    /// The minimum numbers of ready pods that the arm must keep.
     pub floors: Vec<Floor>,
 }
 
 impl ArmRecord {
-    /// Returns the namespace of its objects.
+    /// Returns the namespace of the arm's objects.
     #[must_use]
     pub fn namespace(&self) -> &str {
         self.namespace.as_deref().unwrap_or(&self.name)
     }
 }
 
-/// Something that did not go as it should.
+/// An error during a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     /// The description for the user.
     pub text: String,
-    /// The time that ran out, so that a busy machine may be the real cause; `None` if it has another one.
+    /// The time limit that expired, in which case an overloaded machine may be the real cause. `None` if the error is
+    /// not a timeout.
     pub ran_out: Option<Duration>,
 }
 
 impl Problem {
-    /// A problem that has another cause than a busy machine.
+    /// Creates a problem that an overloaded machine cannot explain.
     #[must_use]
     pub fn real(text: String) -> Self {
         Self { text, ran_out: None }
     }
 
-    /// Something that did not happen within a time.
+    /// Creates a problem for something that did not happen within `limit`.
     #[must_use]
     pub fn late(text: String, limit: Duration) -> Self {
         Self { text, ran_out: Some(limit) }
@@ -77,13 +79,13 @@ impl Serialize for Problem {
     }
 }
 
-/// A number of ready pods that an arm never falls below once it has reached it.
+/// A minimum number of ready pods. Once an arm has reached this number, it must never fall below it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Floor {
-    /// The number of ready pods, without those that terminate.
+    /// The number of ready pods, excluding terminating pods.
     pub ready: usize,
-    /// The labels of the counted pods; none counts all pods of the arm.
+    /// Counts only pods with these labels. If empty, all pods of the arm count.
     #[serde(default)]
     pub labels: BTreeMap<String, String>,
 }
@@ -96,16 +98,16 @@ impl Display for Floor {
     }
 }
 
-/// A service under load.
+/// A Service under load.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Loaded {
-    /// The service's name.
+    /// The Service's name.
     pub service: String,
-    /// The first request.
+    /// The time of the first request.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The last request.
+    /// The time of the last request.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
 }
@@ -116,13 +118,13 @@ pub struct Loaded {
 pub struct StepRecord {
     /// The step's description, as in the scenario.
     pub text: String,
-    /// The beginning of the step.
+    /// When the step started.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The end of the step.
+    /// When the step ended.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
-    /// Why a step did not succeed that may fail.
+    /// The error of an optional step that did not succeed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub missed: Option<String>,
     /// What kept the condition of an `await` step from holding.
@@ -133,48 +135,48 @@ pub struct StepRecord {
 /// Why a condition did not hold when its step ended.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Obstacle {
-    /// The last state that was seen.
+    /// The last observed state.
     pub state: String,
-    /// What `squall why` said about the objects of the condition.
+    /// The explanations of `squall why` for the objects of the condition.
     pub diagnosis: Vec<String>,
-    /// What made the step give up early; `None` if it waited until its timeout.
+    /// The blocker that made the step give up early, or `None` if the step timed out.
     pub blocker: Option<Blocker>,
 }
 
-/// Why waiting will not finish a rollout.
+/// The reason why a rollout cannot finish.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Blocker {
-    /// The apiserver rejects its pods, for example because of a quota.
+    /// The apiserver rejects the pods, for example because of a quota.
     PodsRejected,
-    /// No node fits one of its pods.
+    /// A pod does not fit on any node.
     Unschedulable,
-    /// A container cannot be started, or exits again and again.
+    /// A container cannot start or keeps exiting.
     ContainerFails,
 }
 
-/// An expectation of a scenario.
+/// The result of checking an expectation.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Expected {
     /// The description of the condition.
     pub text: String,
-    /// The state that was observed instead; `None` if the expectation held.
+    /// The state that was observed instead, or `None` if the expectation held.
     pub instead: Option<String>,
-    /// The reasons of the objects that it is about, as `ctl why` knows them at that moment.
+    /// The explanations of `squall why` for the objects of the condition.
     pub why: Vec<String>,
-    /// How it is known whether it held.
+    /// The basis for the result.
     #[serde(skip)]
     pub basis: Basis,
 }
 
-/// How it is known whether an expectation held.
+/// The basis for deciding whether an expectation held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Basis {
-    /// It had to hold within this time.
+    /// The expectation had to hold within this time.
     Time(Duration),
-    /// It is about lost requests, and each of them has a cause.
+    /// The expectation counts failed requests, each of which is attributed to a cause.
     LostRequests,
-    /// The whole history shows it.
+    /// The recorded history is conclusive.
     #[default]
     History,
 }
@@ -183,31 +185,31 @@ pub enum Basis {
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Requests {
-    /// The number of answers, by the version that answered.
+    /// The number of successful requests, by the version that served them.
     pub answered: BTreeMap<String, usize>,
-    /// The number of failures.
+    /// The number of failed requests.
     pub failed: usize,
-    /// The slowest answer, in milliseconds.
+    /// The slowest response time, in milliseconds.
     pub slowest_ms: f64,
-    /// The median of the answers, in milliseconds.
+    /// The median response time, in milliseconds.
     pub median_ms: f64,
-    /// The 99th percentile of the answers, in milliseconds.
+    /// The 99th percentile of the response time, in milliseconds.
     pub p99_ms: f64,
-    /// Each failure.
+    /// The failed requests.
     pub failures: Vec<FailedRequest>,
-    /// Every request, in the order in which they ended.
+    /// Every request, in order of completion.
     #[serde(skip)]
     pub all: Vec<TimedRequest>,
 }
 
-/// A request as a timeline shows it.
+/// A request as shown in a timeline.
 #[derive(Debug, Clone)]
 pub struct TimedRequest {
-    /// The beginning of the request.
+    /// When the request started.
     pub at: Duration,
-    /// The time until its answer or its failure.
+    /// The time until the response or the failure.
     pub took: Duration,
-    /// The version that answered; `None` if the request failed.
+    /// The version that responded, or `None` if the request failed.
     pub version: Option<String>,
 }
 
@@ -215,100 +217,100 @@ pub struct TimedRequest {
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FailedRequest {
-    /// The beginning of the request.
+    /// When the request started.
     #[serde(with = "squall_api::duration")]
     pub at: Duration,
-    /// The time until it failed.
+    /// The time until the request failed.
     #[serde(with = "squall_api::duration")]
     pub took: Duration,
     /// The error that the client saw.
     pub error: String,
-    /// The address of the pod that got the request, if it is known.
+    /// The IP of the pod that received the request, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub pod_ip: Option<IpAddr>,
-    /// The cause: a pod, a gap without endpoints, a fault, a step of the user.
+    /// The cause: a pod, a period without endpoints, a fault, or a user step.
     pub charged_to: String,
-    /// The sort of cause.
+    /// The category of the cause.
     pub breaker: Breaker,
-    /// A process that was late is enough to explain it, so that a busy machine may be the real cause.
+    /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
     #[serde(skip)]
     pub may_be_lateness: bool,
 }
 
-/// What broke the connection of a request that failed.
+/// The category of cause for a failed request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Breaker {
-    /// A pod that answered with an error.
+    /// A pod responded with an error.
     BadAnswer,
-    /// A pod that got requests before it listened.
+    /// A pod received requests before it was listening.
     EarlyStart,
-    /// A pod that ended while nodes still sent it requests.
+    /// A pod exited while nodes were still routing requests to it.
     EarlyEnd,
-    /// A pod whose program ended by itself.
+    /// A pod's program exited on its own.
     Crash,
-    /// A time in which the service had no ready endpoint.
+    /// The Service had no ready endpoint.
     Gap,
-    /// A fault that ended, froze or cut off a node.
+    /// A fault stopped, froze or partitioned a node.
     Fault,
-    /// Something else: the last step of a user, or nothing that is known.
+    /// No specific cause was found. The failure is attributed to the last user step, if any.
     #[default]
     Unknown,
 }
 
-/// A fault of a scenario.
+/// The record of a fault in a scenario.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct FaultRecord {
-    /// The arm that it belongs to.
+    /// The arm that injected the fault.
     pub arm: String,
-    /// The name of its step.
+    /// The fault's name.
     pub name: String,
     /// The fault's description, such as `kill raft-leader`.
     pub text: String,
     /// The affected members and commands.
     pub victims: Vec<String>,
-    /// The moment at which it began.
+    /// When the fault was injected.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The moment at which it was healed.
+    /// When the fault was healed.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
     /// The fault's effect, as far as it is known.
     pub receipt: Receipt,
-    /// Its harm to the requests of services.
+    /// How the fault affects requests to Services.
     pub harm: Harm,
 }
 
 impl FaultRecord {
-    /// Returns when its victims were well again. A restart is over at once, whenever it is healed.
+    /// Returns when the victims recovered. A restart ends immediately, regardless of when it is healed.
     #[must_use]
     pub fn over(&self) -> Duration {
         if matches!(self.harm, Harm::Restarts(_)) { self.from } else { self.to }
     }
 }
 
-/// The harm of a fault to the requests of services. The nodes are those that it breaks, by name.
+/// How a fault affects requests to Services. Each set holds the names of the affected nodes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Harm {
-    /// It breaks no node, but at most what the control plane does for them.
+    /// No node is affected, only the control plane.
     #[default]
     ControlPlane,
-    /// The nodes end, and their pods and connections with them.
+    /// The nodes stop, along with their pods and connections.
     Ends(BTreeSet<String>),
-    /// The nodes end, and start again at once.
+    /// The nodes stop and restart immediately.
     Restarts(BTreeSet<String>),
     /// Connections between the nodes are reset.
     Resets(BTreeSet<String>),
-    /// The nodes answer nothing and close nothing, or what they send each other is held up.
+    /// The nodes stop responding but keep their connections open, or the traffic between them is delayed.
     Silences(BTreeSet<String>),
-    /// The nodes serve, but do not hear which pods have ended.
+    /// The nodes keep serving, but do not receive endpoint updates.
     Deafens(BTreeSet<String>),
 }
 
 impl Harm {
-    /// The nodes that it breaks; `None` for the control plane.
+    /// Returns the affected nodes, or `None` if only the control plane is affected.
     #[must_use]
     pub fn nodes(&self) -> Option<&BTreeSet<String>> {
         match self {
@@ -326,58 +328,58 @@ impl Harm {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Receipt {
-    /// The fault had an effect.
+    /// Whether the fault had an effect.
     pub bit: bool,
-    /// The fault could not be injected or healed: its effect is unknown.
+    /// Whether injecting or healing the fault failed, so that its effect is unknown.
     pub failed: bool,
     /// A description of the effect.
     pub text: String,
 }
 
 impl Receipt {
-    /// The receipt of a fault that could not be injected or healed.
+    /// Returns the receipt of a fault that could not be injected or healed.
     #[must_use]
     pub fn failed(text: String) -> Self {
         Self { bit: false, failed: true, text }
     }
 }
 
-/// A span of time with one leader.
+/// A period in which one member was the leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Lane {
     /// The role: `Raft` or `controllers`.
     pub what: &'static str,
-    /// The leader's name; empty while there was none.
+    /// The leader's name, or an empty string if there was no leader.
     pub leader: String,
-    /// The Raft term, or the number of times that the Lease changed hands.
+    /// The Raft term or the Lease's transition count.
     pub epoch: u64,
-    /// The first moment at which it was seen to lead.
+    /// When the member was first observed as the leader.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The last moment at which it was seen to lead.
+    /// When the member was last observed as the leader.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
 }
 
-/// How long the lab's own clients and processes ran in a span of time, all together, and how long they were ready to run but
-/// had to wait for a processor.
+/// A sample of CPU contention: the total time for which the lab's clients and processes ran, and for which they were
+/// runnable but waited for a CPU.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ProcessorTime {
-    /// The beginning of the span.
+    /// The start of the sample.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The end of the span.
+    /// The end of the sample.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
-    /// The time that they ran.
+    /// The total run time.
     #[serde(with = "squall_api::duration")]
     pub ran: Duration,
-    /// The time that they waited.
+    /// The total time spent waiting for a CPU.
     #[serde(with = "squall_api::duration")]
     pub waited: Duration,
-    /// The time of all processors of the machine, but for that in which they are known to have been idle.
+    /// The total time of all CPUs of the machine, minus their known idle time.
     #[serde(with = "squall_api::duration")]
     pub available: Duration,
 }
@@ -386,27 +388,27 @@ impl Display for ProcessorTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { from, to, ran, waited, available } = self;
         let [from, to, ran, waited, all] = [from, to, ran, waited, available].map(Duration::as_secs_f64);
-        write!(f, "between {from:.1} s and {to:.1} s, the lab's clients and processes had {ran:.1} s ")?;
-        write!(f, "of {all:.1} s of the processors, and waited {waited:.1} s for them")
+        write!(f, "between {from:.1} s and {to:.1} s, the lab's clients and processes used {ran:.1} s ")?;
+        write!(f, "of {all:.1} s of CPU time and waited {waited:.1} s for a CPU")
     }
 }
 
-/// The findings of clients that write, read and watch config maps and check every answer.
+/// The results of the checkers: clients that write, read and watch ConfigMaps and verify every response.
 #[derive(Debug, Clone, Default, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Checked {
-    /// Acknowledged writes, each of which was found again.
+    /// The number of acknowledged writes. Each was verified to be stored.
     pub acknowledged: u64,
-    /// Writes without an answer; their outcome was read back.
+    /// The number of writes without a response, whose outcome was read back.
     pub unknown: u64,
-    /// Reads, none of which may go back in time.
+    /// The number of reads. No read may return stale data.
     pub reads: u64,
-    /// Steps of a counter that several clients increment, none of which may be lost or applied twice.
+    /// The number of increments of a shared counter. No increment may be lost or applied twice.
     pub steps: u64,
-    /// Watch events, none of which may be missed.
+    /// The number of watch events. No event may be missed.
     pub watched: u64,
     /// The longest time in which no write was acknowledged, in seconds.
     pub longest_silence_seconds: f64,
-    /// Contradictions, as sentences.
+    /// The descriptions of all consistency violations.
     pub violations: Vec<String>,
 }

@@ -1,4 +1,4 @@
-//! Judges a history by every invariant, and sums up the extremes that it shows.
+//! Checks a history against every invariant, and computes its minimum and maximum pod counts.
 
 use std::fmt::{self, Display};
 use std::ops::RangeInclusive;
@@ -13,29 +13,29 @@ use crate::invariants::{ALL, Invariant, Scope, Violation};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Judgement {
-    /// The first and the last revision that were judged.
+    /// The range of revisions that were checked.
     pub revisions: RangeInclusive<u64>,
-    /// The number of changes that were judged.
+    /// The number of changes that were checked.
     pub changes: usize,
-    /// The rules, as sentences.
+    /// The names of the invariants.
     pub invariants: Vec<&'static str>,
-    /// Each broken rule, by revision.
+    /// The violations, ordered by revision.
     pub violations: Vec<Breach>,
 }
 
-/// A write that breaks an invariant.
+/// A write that violates an invariant.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub struct Breach {
     /// The revision of the write.
     pub revision: u64,
-    /// The controller that made it, with its process where that is known.
+    /// The controller that made the write, and its process if known.
     pub writer: String,
-    /// The moment at which the recorder saw it.
+    /// When the recorder received the write.
     #[serde(with = "squall_api::duration")]
     pub at: Duration,
-    /// The rule that it breaks.
+    /// The name of the violated invariant.
     pub invariant: &'static str,
-    /// The details; serialized as a sentence.
+    /// The details, serialized as a message.
     #[serde(rename = "message", serialize_with = "in_words")]
     pub violation: Violation,
 }
@@ -51,7 +51,7 @@ impl Display for Breach {
     }
 }
 
-/// Judges a history.
+/// Checks a history against all invariants.
 #[must_use]
 pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
     let mut violations = Vec::new();
@@ -74,7 +74,7 @@ pub fn judge(revisions: RangeInclusive<u64>, history: &History) -> Judgement {
     }
 }
 
-/// Returns the author of a write that breaks an invariant.
+/// Returns the author of a write that violates an invariant.
 fn writer(invariant: &Invariant, history: &History, revision: u64) -> String {
     let usual = invariant.rule.writer;
     let author = match invariant.rule.scope {
@@ -88,7 +88,8 @@ fn writer(invariant: &Invariant, history: &History, revision: u64) -> String {
     }
 }
 
-/// The extremes of the pod counts over all revisions after a given one. Not a rule: pods may fail at any time.
+/// The minimum and maximum pod counts in a part of a history. They are informational, because pods may fail at any
+/// time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Extremes {
@@ -98,7 +99,7 @@ pub struct Extremes {
     pub most_active: usize,
 }
 
-/// Returns the extremes of a history after a moment.
+/// Returns the minimum and maximum pod counts after the time `since`.
 #[must_use]
 pub fn extremes(history: &History, since: Duration) -> Extremes {
     let mut extremes = Extremes { least_ready: usize::MAX, most_active: 0 };

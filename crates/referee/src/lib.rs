@@ -1,7 +1,10 @@
-//! Judges the behavior of a cluster. Pure: no network, no clock, no process; it depends on `api` alone.
+//! The referee: judges the behavior of a cluster. It uses no network, clock or processes, and depends only on the `api`
+//! crate.
 //!
-//! `history` is every change of the store, `invariants` are the rules that every write keeps, `judge` applies them to a
-//! history. `evidence` is everything else that was observed of a scenario, `verdict` combines all of it.
+//! - [`history`] holds every change to the store.
+//! - [`invariants`] are the rules that every write must satisfy, and [`judge`] applies them to a history.
+//! - [`evidence`] is everything else that was observed during a scenario.
+//! - [`verdict`] combines all of these into an outcome.
 
 pub mod evidence;
 pub mod history;

@@ -1,9 +1,11 @@
-//! Server-side apply: the ownership of fields, and the merge of an applied configuration. Pure, on JSON.
+//! Server-side apply: field ownership and the merge of applied configurations. It operates on JSON and does no I/O. The
+//! Kubernetes equivalent is structured-merge-diff.
 //!
-//! Kubernetes: structured-merge-diff. `fields` is a set of fields, `form` says how fields are owned, `walk` finds the
-//! fields of a document and the differences between two, `merge` merges a configuration into a document and removes
-//! fields from it, `order` decides the order of merged lists, `owners` tracks the owners of fields, whose `entries` objects keep,
-//! and `last_applied` goes on from client-side apply.
+//! - `fields` is a set of fields, and `form` describes how the fields of a type are owned.
+//! - `walk` finds the fields of a document and the differences between two documents.
+//! - `merge` merges a configuration into a document and removes fields, and `order` orders merged lists.
+//! - `owners` tracks the owners of fields, and `entries` stores them in `managedFields`.
+//! - `last_applied` handles the migration from client-side apply.
 
 mod conflict;
 mod entries;

@@ -1,4 +1,4 @@
-//! All benchmarks at the sizes of the manual, each as a table of the `record`.
+//! Runs each benchmark at the size given in the documentation, and collects its results in a [`Table`].
 
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -15,35 +15,35 @@ use crate::bench::startup::Idle;
 use crate::bench::store::{Bench, Target, Workload};
 use crate::bench::{failover, rollout, scale, startup, store, workloads};
 
-/// A benchmark of the manual.
+/// A benchmark from the documentation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Benchmark {
-    /// A fresh cluster, and an idle one
+    /// Startup time and idle resource use of a cluster
     Startup,
     /// Puts, gets and watches
     Store,
-    /// The first write after the leader's death
+    /// Time to the first write after the leader is killed
     Failover,
-    /// 1,000 pods and 10,000
+    /// Rollouts of 1,000 and 10,000 pods
     Rollout,
-    /// The pods of other workloads beside those of a Deployment
+    /// Cost of other workload kinds compared with a Deployment
     Workloads,
-    /// 150,000 objects
+    /// Cost of storing 150,000 objects
     Size,
-    /// 150,000 pods on 5,000 nodes; it needs 6 GiB
+    /// 150,000 pods on 5,000 nodes (needs 6 GiB of memory)
     Scale,
-    /// The CPU time of a fixed load, counted in that of a fixed computation: quick, and much the same on any machine
+    /// CPU time of a fixed load relative to a reference computation (quick, and similar on any machine)
     Cost,
 }
 
 impl Benchmark {
-    /// Returns its name on the command line.
+    /// Returns the benchmark's name on the command line.
     #[must_use]
     pub fn name(self) -> String {
         format!("{self:?}").to_lowercase()
     }
 
-    /// Measures all its rounds.
+    /// Runs all rounds of the benchmark.
     pub async fn run(self) -> anyhow::Result<Table> {
         let mut table = Table { name: self.name(), yardsticks: vec![yardstick()], figures: Vec::new() };
         let rounds = match self {
@@ -72,7 +72,8 @@ impl Benchmark {
     }
 }
 
-/// Returns the seconds of a computation that has no code of Squall in it. Like a cluster, it allocates and chases pointers.
+/// Times a reference computation that uses no Squall code, in seconds. Like a cluster, it allocates and chases
+/// pointers.
 fn yardstick() -> f64 {
     let once = |_| {
         let (start, mut random, mut map) = (Instant::now(), fastrand::Rng::with_seed(1), BTreeMap::new());
@@ -83,7 +84,7 @@ fn yardstick() -> f64 {
         start.elapsed().as_secs_f64()
     };
     let several = || median((0..5).map(once).collect());
-    // A cluster keeps two cores busy, which may be the halves of one.
+    // Use two threads, because a cluster keeps two cores busy and they may be hyperthreads of one physical core.
     std::thread::scope(|threads| {
         threads.spawn(several);
         several()
@@ -196,7 +197,7 @@ async fn of_scale(table: &mut Table) -> anyhow::Result<()> {
 
 async fn of_cost(table: &mut Table) -> anyhow::Result<()> {
     let created = rollout::creation(tempdir()?.path(), &cluster(20, TimingProfile::Fast), 1_000).await?;
-    let yardstick = table.yardsticks.last().context("no yardstick was taken")?.midpoint(yardstick());
+    let yardstick = table.yardsticks.last().context("the reference computation was not timed")?.midpoint(yardstick());
     table.note("CPU of creating 1,000 pods", "yardsticks", sum(&created.cpu_seconds) / yardstick);
     Ok(())
 }

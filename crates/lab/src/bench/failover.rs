@@ -11,7 +11,7 @@ use squall_cluster::{Cluster, Lifetime, Options, leaders, wait_until_ready};
 
 const NAME: &str = "failover";
 
-/// The results.
+/// The results of the failover benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -19,7 +19,8 @@ pub struct Report {
     pub first_write_ms: Vec<f64>,
 }
 
-/// Kills the leader this many times and writes at once. `told` receives a line for each round.
+/// Kills the leader `rounds` times and sends a write immediately after each kill. `on_progress` receives one line per
+/// round.
 pub async fn run(options: &Options, rounds: usize, mut told: impl FnMut(String)) -> anyhow::Result<Report> {
     let folder = tempfile::tempdir()?;
     let mut cluster = Cluster::create(folder.path(), options.clone(), Lifetime::Attached)?;

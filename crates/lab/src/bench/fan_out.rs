@@ -1,5 +1,5 @@
-//! Measures watch fan-out: one client updates an object without pause, many clients watch it, and each arrival is timed
-//! from the moment of the update.
+//! Measures watch fan-out: one client updates an object continuously while many clients watch it. The latency of an
+//! event is the time from the update to its arrival.
 
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
@@ -12,12 +12,12 @@ use squall_client::{Client, Event, ResourceRef, Selection, Watch, WriteOptions, 
 use crate::bench::load::{Counts, Figures};
 use crate::bench::store::{NAMESPACE, Options, object};
 
-/// The key for the time of the update, in microseconds since the start.
+/// The data key that holds the time of the update, in microseconds since the start.
 const SENT: &str = "sent";
-/// The key for the run: the object may be left over from an earlier run.
+/// The data key that identifies the run, because the object may be left over from an earlier run.
 const ROUND: &str = "round";
 
-/// Runs the benchmark. An operation is an event that arrived at one watcher.
+/// Runs the benchmark. One operation is one event delivered to one watcher.
 pub async fn run(
     options: &Options,
     connections: &[Client],

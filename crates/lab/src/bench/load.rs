@@ -1,4 +1,4 @@
-//! A closed loop of load: each client sends its next request as soon as the last one is answered.
+//! A closed-loop load generator: each client sends its next request as soon as it receives the previous response.
 
 use std::cell::RefCell;
 use std::time::{Duration, Instant};
@@ -14,13 +14,13 @@ use squall_checkers::closed_loop::closed_loop;
 pub struct Load {
     /// The number of concurrent clients.
     pub clients: usize,
-    /// Requests that begin in this time are not counted.
+    /// Requests that start during this period are not counted.
     pub warm_up: Duration,
     /// How long requests are counted.
     pub duration: Duration,
 }
 
-/// The results. Latencies are those of successful operations.
+/// Throughput and latency statistics. Latencies cover successful operations only.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Figures {
@@ -46,10 +46,10 @@ pub struct Figures {
     pub max_ms: f64,
 }
 
-/// Latencies are recorded in microseconds, with three digits, up to a minute.
+/// The highest recordable latency: one minute. Latencies are recorded in microseconds with three significant digits.
 const MAX_MICROS: u64 = 60_000_000;
 
-/// The counts so far.
+/// Accumulates the latencies and errors of operations.
 pub struct Counts {
     latencies: Histogram<u64>,
     errors: u64,
@@ -57,12 +57,11 @@ pub struct Counts {
 }
 
 impl Counts {
-    /// Starts with no operations.
     pub fn new() -> anyhow::Result<Self> {
         Ok(Self { latencies: Histogram::new_with_max(MAX_MICROS, 3)?, errors: 0, first_error: None })
     }
 
-    /// Counts an operation.
+    /// Records the result of one operation.
     pub fn note(&mut self, result: anyhow::Result<()>, took: Duration) {
         match result {
             Ok(()) => self.latencies.saturating_record(u64::try_from(took.as_micros()).unwrap_or(MAX_MICROS)),
@@ -73,7 +72,7 @@ impl Counts {
         }
     }
 
-    /// Returns the results for this time in seconds.
+    /// Returns the statistics for a measurement that lasted `seconds`.
     #[expect(clippy::cast_precision_loss, reason = "counts are far below 2^52")]
     #[must_use]
     pub fn figures(&self, seconds: f64) -> Figures {
@@ -100,7 +99,7 @@ pub trait Client {
     fn ask(&mut self) -> impl Future<Output = anyhow::Result<()>>;
 }
 
-/// Runs each client until the time is over. Calls `begun` after the warm-up.
+/// Runs all clients for the duration of `load`. Calls `on_warmed_up` after the warm-up.
 pub async fn run<C: Client>(load: &Load, clients: Vec<C>, begun: impl AsyncFnOnce()) -> anyhow::Result<Figures> {
     let counts = RefCell::new(Counts::new()?);
     let begin = later(Instant::now(), load.warm_up);
@@ -125,7 +124,7 @@ pub async fn run<C: Client>(load: &Load, clients: Vec<C>, begun: impl AsyncFnOnc
     Ok(counts.into_inner().figures(seconds))
 }
 
-/// Returns the median of some figures; NaN if there are none.
+/// Returns the median of `values`, or NaN if there are none.
 #[must_use]
 pub fn median(mut values: Vec<f64>) -> f64 {
     values.sort_by(f64::total_cmp);

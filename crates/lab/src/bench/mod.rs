@@ -1,4 +1,4 @@
-//! Benchmarks that users can repeat: each reports what it measured and how.
+//! Repeatable benchmarks. Each benchmark reports what it measured and how.
 
 pub mod all;
 pub mod failover;

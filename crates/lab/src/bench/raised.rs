@@ -1,4 +1,4 @@
-//! A cluster that runs the Deployments of a benchmark. Its images have no delays, so that only the control plane is
+//! A cluster that runs the Deployments of a benchmark. Its images have no delays, so only the control plane is
 //! measured.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use squall_api::{Kind, Object, manifest};
 use squall_client::{Api, Client, Event, PATIENCE, Selection, Watch};
 use squall_cluster::{Cluster, Lifetime, Options, wait_until_ready};
 
-/// The container of every pod.
+/// The container name in every pod.
 const CONTAINER: &str = "bench";
 const IMAGES: &str = "images:
 - {name: 'bench:v1', answer: {status: 200, body: v1}, shutdown: immediate}
@@ -20,19 +20,19 @@ const IMAGES: &str = "images:
 - {name: 'bench:v3', answer: {status: 200, body: v3}, shutdown: immediate}
 ";
 const MANIFEST: &str = include_str!("rollout.yaml");
-/// How long large clusters and rollouts may take.
+/// The timeout for starting large clusters and for rollouts.
 const LIMIT: Duration = PATIENCE.saturating_mul(30);
 
-/// The cluster, and a client of it.
+/// A running benchmark cluster and a client for it.
 pub struct Raised {
-    /// The cluster. It ends with this.
+    /// The cluster. It stops when dropped.
     pub cluster: Cluster,
-    /// A client of an administrator.
+    /// A client with admin credentials.
     pub client: Client,
 }
 
 impl Raised {
-    /// Starts a cluster in an empty folder, and waits until it is ready.
+    /// Starts a cluster in an empty directory and waits until it is ready.
     pub async fn raise(folder: &Path, options: &Options) -> anyhow::Result<Self> {
         let images = folder.join("images.yaml");
         std::fs::write(&images, IMAGES).with_context(|| format!("writing {}", images.display()))?;
@@ -48,7 +48,7 @@ impl Raised {
         Api::new(self.client.clone(), "default")
     }
 
-    /// Follows the objects of a kind.
+    /// Watches the objects of `kind` in the default namespace.
     #[must_use]
     pub fn watch(&self, kind: Kind) -> Watch {
         Watch::new(self.client.clone(), Selection { namespace: "default".to_owned(), ..Selection::all(kind) })
@@ -74,7 +74,7 @@ impl Raised {
         Ok(self.deployments().patch(name, &patch).await?.metadata.resource_version.parse()?)
     }
 
-    /// Waits until there are no pods any more.
+    /// Waits until all pods are deleted.
     pub async fn emptied(&self) -> anyhow::Result<()> {
         let (mut watch, mut left, mut is_complete) = (self.watch(Kind::Pod), BTreeSet::<String>::new(), false);
         let gone = async {
@@ -96,10 +96,10 @@ impl Raised {
             }
             anyhow::Ok(())
         };
-        tokio::time::timeout(LIMIT, gone).await.with_context(|| format!("there were pods after {LIMIT:?}"))?
+        tokio::time::timeout(LIMIT, gone).await.with_context(|| format!("pods still existed after {LIMIT:?}"))?
     }
 
-    /// Returns the CPU time of all members since their start, by role.
+    /// Returns the CPU time of all members since they started, by role.
     #[must_use]
     pub fn cpu(&self) -> BTreeMap<String, Duration> {
         let mut cpu = BTreeMap::new();
@@ -111,7 +111,7 @@ impl Raised {
         cpu
     }
 
-    /// Returns the CPU time since an earlier moment, by role, in seconds.
+    /// Returns the CPU time used since the reading `before`, by role, in seconds.
     #[must_use]
     pub fn cpu_since(&self, before: &BTreeMap<String, Duration>) -> BTreeMap<String, f64> {
         let since = |(role, cpu): (String, Duration)| {
@@ -134,7 +134,7 @@ impl Raised {
     }
 }
 
-/// Returns the revision after `from` at which all pods of the newest version were available.
+/// Returns the revision of `deployment` if it is later than `from` and all `pods` replicas are updated and available.
 #[must_use]
 pub fn is_done(deployment: &Deployment, pods: i32, from: u64) -> Option<u64> {
     let status = &deployment.status;
@@ -143,7 +143,7 @@ pub fn is_done(deployment: &Deployment, pods: i32, from: u64) -> Option<u64> {
     (revision > from && status.observed_generation >= deployment.metadata.generation && complete).then_some(revision)
 }
 
-/// Waits for an object that matches.
+/// Waits until `matches` returns a value for a watched object.
 pub async fn until<T>(mut watch: Watch, mut wanted: impl FnMut(&Object) -> Option<T>) -> anyhow::Result<T> {
     let found = async {
         loop {

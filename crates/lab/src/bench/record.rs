@@ -1,45 +1,47 @@
-//! The record of a run of all benchmarks: its tables in Markdown, and what has become worse since an earlier one. Pure.
+//! The results of a benchmark run: formats them as Markdown tables and finds regressions against a baseline. Does no
+//! I/O.
 
 use serde::{Deserialize, Serialize};
 
 use crate::bench::load::median;
 
-/// By how much a figure may be worse than before without a warning.
+/// The factor by which a metric may be worse than the baseline without a warning.
 const TOLERATED: f64 = 1.1;
-/// The unit of the figures of which more is better.
+/// The unit of metrics for which higher is better.
 pub const RATE: &str = "a second";
 
-/// The figures of a run.
+/// The results of one run of the benchmarks.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Record {
-    /// One for each benchmark.
+    /// One table per benchmark.
     pub tables: Vec<Table>,
 }
 
-/// The figures of one benchmark.
+/// The metrics of one benchmark.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Table {
     /// The benchmark's name.
     pub name: String,
-    /// The seconds that one fixed computation took, before and after each round. They differ by the machine's own noise.
+    /// The duration of a fixed reference computation before and after each round, in seconds. The spread of these
+    /// values shows the noise of the machine.
     pub yardsticks: Vec<f64>,
-    /// Its rows.
+    /// The rows of the table.
     pub figures: Vec<Figure>,
 }
 
-/// One thing that was measured.
+/// One measured quantity.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Figure {
-    /// The name heads its row.
+    /// The row heading.
     pub name: String,
-    /// The unit follows its value: `ms`, `MiB`.
+    /// The unit, such as `ms` or `MiB`.
     pub unit: String,
-    /// Its value in each round.
+    /// The value in each round.
     pub rounds: Vec<f64>,
 }
 
 impl Record {
-    /// Returns a sentence for each figure that is more than a tenth worse than in an earlier record.
+    /// Returns a message for each metric that is more than 10% worse than in `baseline`.
     #[must_use]
     pub fn worse_than(&self, earlier: &Self) -> Vec<String> {
         let figures = self.tables.iter().flat_map(|table| table.figures.iter().map(move |figure| (table, figure)));
@@ -47,7 +49,7 @@ impl Record {
             let then = earlier.find(&table.name, &now.name)?;
             let cost = if now.unit == RATE { then.value() / now.value() } else { now.value() / then.value() };
             let (name, noise) = (&now.name, spread(&table.yardsticks));
-            (cost > TOLERATED).then(|| format!("{name}: {}, before {} (the machine: {noise})", now.text(), then.text()))
+            (cost > TOLERATED).then(|| format!("{name}: {}, baseline {} (machine noise: {noise})", now.text(), then.text()))
         });
         worse.collect()
     }
@@ -58,7 +60,7 @@ impl Record {
 }
 
 impl Table {
-    /// Adds the value of a figure in one more round.
+    /// Adds one round's value of a metric.
     pub fn note(&mut self, name: &str, unit: &str, value: f64) {
         match self.figures.iter_mut().find(|figure| figure.name == name) {
             Some(figure) => figure.rounds.push(value),
@@ -66,7 +68,7 @@ impl Table {
         }
     }
 
-    /// Returns it as Markdown, with the ratios to an earlier record if there is one.
+    /// Formats the table as Markdown, with the ratios to `baseline` if one is given.
     #[must_use]
     pub fn markdown(&self, earlier: Option<&Record>) -> String {
         let mut head = vec![self.name.as_str(), "measured", "between rounds", "the machine"];
@@ -83,7 +85,7 @@ impl Table {
         format!("| {} |\n", rows.join(" |\n| "))
     }
 
-    /// Returns a page in which it has taken the place of its earlier self, or follows all else.
+    /// Returns `page` with this table replacing its previous version, or appended if the page has none.
     #[must_use]
     pub fn written_into(&self, page: &str) -> String {
         let (head, table) = (format!("| {} | measured |", self.name), self.markdown(None));
@@ -109,7 +111,7 @@ impl Figure {
     }
 }
 
-/// Returns half the range of some values, as a share of their median.
+/// Returns half the range of `values` as a percentage of their median.
 fn spread(values: &[f64]) -> String {
     let range = values.iter().copied().fold(f64::MIN, f64::max) - values.iter().copied().fold(f64::MAX, f64::min);
     match values.len() {
@@ -137,8 +139,8 @@ mod tests {
         assert_eq!(
             record(&[2.5], 800.0).worse_than(&before),
             [
-                "a list: 2.50 s, before 2 s (the machine: ±10 %)",
-                "puts: 800 a second, before 1000 a second (the machine: ±10 %)"
+                "a list: 2.50 s, baseline 2 s (machine noise: ±10 %)",
+                "puts: 800 a second, baseline 1000 a second (machine noise: ±10 %)"
             ]
         );
     }

@@ -1,5 +1,5 @@
-//! Measures how fast a Deployment is created and rolled: pods per second, CPU time by role, writes per pod. Also
-//! measures how long a rollout stalls when the leading controller-manager is killed.
+//! Measures how fast a Deployment is created and rolled out: pods per second, CPU time by role, and writes per pod.
+//! Also measures how long a rollout stalls when the leading controller-manager is killed.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -15,7 +15,7 @@ use crate::bench::raised::{Raised, is_done, until};
 
 const NAME: &str = "bench";
 
-/// The results.
+/// The results of the rollout benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -23,9 +23,10 @@ pub struct Report {
     pub pods: i32,
     /// The number of nodes.
     pub nodes: usize,
-    /// The creation, until all pods are available; and the change of the image, until all new pods are available.
+    /// The `create` phase, until all pods are available, and the `roll` phase, from the image change until all new pods
+    /// are available.
     pub phases: Vec<Phase>,
-    /// The time from the SIGKILL of the leading controller-manager, midway, to the rollout's next step.
+    /// The time from killing the leading controller-manager mid-rollout to the rollout's next step, in seconds.
     pub resumed_seconds: f64,
     /// The memory of all processes at the end, in MiB.
     pub resident_mib: f64,
@@ -47,7 +48,7 @@ pub struct Phase {
     pub cpu_seconds: BTreeMap<String, f64>,
 }
 
-/// Runs the benchmark in an empty folder. `told` receives each phase.
+/// Runs the benchmark in an empty directory. `on_progress` receives each completed phase.
 pub async fn run(
     folder: &Path,
     options: &squall_cluster::Options,
@@ -67,7 +68,7 @@ pub async fn run(
     Ok(Report { pods, nodes: options.nodes, phases, resumed_seconds, resident_mib })
 }
 
-/// Measures the creation alone, in an empty folder.
+/// Measures only the creation phase, in an empty directory.
 pub async fn creation(folder: &Path, options: &squall_cluster::Options, pods: i32) -> anyhow::Result<Phase> {
     let mut bench = Bench { raised: Raised::raise(folder, options).await?, pods };
     let phase = bench.phase("create", "").await?;
@@ -115,7 +116,8 @@ impl Bench {
         let watch = self.raised.watch(Kind::ReplicaSet);
         let start = Instant::now();
         self.raised.cluster.kill(leader)?;
-        // Requests sent before the kill are executed at once; steps after the Lease's change are the successor's.
+        // Requests sent before the kill still complete. Only steps after the Lease changes hands come from the new
+        // leader.
         let lease: Api<squall_api::coordination::v1::Lease> = Api::new(self.raised.client.clone(), "kube-system");
         let taken = wait_for("another controller-manager to be elected", || async {
             let lease = lease.get("kube-controller-manager").await.map_err(|error| error.to_string())?;
@@ -141,7 +143,7 @@ impl Bench {
     }
 }
 
-/// Returns the size of a ReplicaSet of the third version.
+/// Returns the replica count if `object` is the ReplicaSet for `bench:v3`.
 fn new_size(object: &Object) -> Option<i32> {
     let Object::ReplicaSet(set) = object else { return None };
     let of_new = |set: &ReplicaSet| set.spec.template.spec.containers.iter().any(|c| c.image == "bench:v3");

@@ -1,8 +1,9 @@
-//! Measures a cluster at a size: it is filled with pods, one Deployment of many is rolled, a node is drained, and both
-//! leaders are killed during a rollout. A user writes all the time, and in the end single pods are started.
+//! Measures a large cluster. The benchmark fills the cluster with pods, rolls out one of its Deployments, drains a
+//! node, and kills both leaders during a rollout. A client writes throughout. Finally, standalone pods are started one
+//! by one.
 //!
-//! The measures are Kubernetes' own objectives for a cluster's size: 99 of 100 writes take less than a second, and 99 of 100
-//! pods start within five seconds, without the pull of their image.
+//! The results are compared with the Kubernetes scalability objectives: 99% of writes take less than a second, and 99%
+//! of pods start within five seconds, excluding the image pull.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,24 +23,24 @@ use squall_cluster::{Options, leaders};
 use crate::bench::load::{Counts, Figures};
 use crate::bench::raised::{Raised, is_done, until};
 
-/// Number of pods in a Deployment.
+/// The number of pods in each Deployment.
 const TOGETHER: i32 = 1_000;
-/// The Deployment that is rolled.
+/// The name of the Deployment that is rolled out.
 const ROLLED: &str = "rolled";
-/// The object that a user writes all the time.
+/// The name of the ConfigMap that the background client writes.
 const WRITTEN: &str = "written";
-/// The time between two writes of the user.
+/// The interval between writes of the background client.
 const EVERY: Duration = Duration::from_millis(50);
-/// Number of pods that are started one by one, and the time between them.
+/// The number of standalone pods that are started one by one.
 const STARTS: usize = 100;
 const START_EVERY: Duration = Duration::from_millis(100);
-/// How long to wait before an eviction that a budget forbids is tried again.
+/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks.
 const RETRY: Duration = Duration::from_millis(500);
-/// Kubernetes' objectives, in milliseconds.
+/// The Kubernetes objectives for write latency and pod startup latency, in milliseconds.
 const WRITE_MS: f64 = 1_000.0;
 const START_MS: f64 = 5_000.0;
 
-/// The results.
+/// The results of the scale benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -49,13 +50,13 @@ pub struct Report {
     pub nodes: usize,
     /// The steps: `start`, `fill`, `roll`, `drain` and `leaders`.
     pub phases: Vec<Phase>,
-    /// The writes of the user.
+    /// The latencies of the background client's writes.
     pub writes: Figures,
-    /// The starts of single pods, from the request until the pod was seen running.
+    /// The startup latencies of standalone pods, from the request until the pod was observed running.
     pub starts: Figures,
     /// The memory of all processes of each role at the end, in MiB.
     pub resident_mib: BTreeMap<String, f64>,
-    /// The memory of all processes when all pods had been created, and no process killed yet, in MiB.
+    /// The memory of all processes after all pods were created and before any process was killed, in MiB.
     pub filled_mib: f64,
 }
 
@@ -63,7 +64,7 @@ pub struct Report {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Phase {
-    /// Its name.
+    /// The name of the step.
     pub name: &'static str,
     /// The duration in seconds.
     pub seconds: f64,
@@ -71,14 +72,14 @@ pub struct Phase {
     pub cpu_seconds: BTreeMap<String, f64>,
 }
 
-/// The state of a run, for people who wait.
+/// The progress of a run, for display.
 #[derive(Debug, Clone)]
 pub struct Progress {
     /// The current step.
     pub phase: &'static str,
-    /// How much of it is done, of how much.
+    /// The number of completed units of work.
     pub done: i32,
-    /// The whole.
+    /// The total number of units of work.
     pub of: i32,
 }
 
@@ -89,14 +90,14 @@ impl Report {
         [("write", self.writes.p99_ms, WRITE_MS), ("pod start", self.starts.p99_ms, START_MS)]
     }
 
-    /// Whether the cluster is within all objectives, and no write failed.
+    /// Returns whether all objectives are met and no write failed.
     #[must_use]
     pub fn is_met(&self) -> bool {
         self.objectives().iter().all(|(_, measured, limit)| measured <= limit) && self.writes.errors == 0
     }
 }
 
-/// Runs the benchmark in an empty folder. `report` receives the progress.
+/// Runs the benchmark in an empty directory. `report` receives progress updates.
 pub async fn run(folder: &Path, options: &Options, pods: i32, report: impl Fn(&Progress)) -> anyhow::Result<Report> {
     report(&Progress { phase: "start", done: 0, of: 1 });
     let start = Instant::now();
@@ -125,7 +126,7 @@ pub async fn run(folder: &Path, options: &Options, pods: i32, report: impl Fn(&P
     let mut scale = Scale { raised, pods, phases: vec![first], filled_mib: 0.0, progress: report };
     let steps = tokio::select! {
         steps = scale.steps() => steps,
-        ended = user => ended.and(Err(anyhow::anyhow!("the user has stopped writing"))),
+        ended = user => ended.and(Err(anyhow::anyhow!("the background client stopped writing"))),
     };
     let starts = steps?;
     let results = Report {
@@ -150,7 +151,7 @@ struct Scale<T> {
 }
 
 impl<T: Fn(&Progress)> Scale<T> {
-    /// Performs all steps. Returns the starts of single pods.
+    /// Runs all steps. Returns the startup latencies of the standalone pods.
     async fn steps(&mut self) -> anyhow::Result<Figures> {
         let of_rolled = self.pods.min(TOGETHER);
         self.phase("fill", async |scale| scale.fill().await).await?;
@@ -214,7 +215,7 @@ impl<T: Fn(&Progress)> Scale<T> {
         .await
     }
 
-    /// Waits until the Deployment has been rolled.
+    /// Waits until the rollout of the Deployment is complete.
     async fn rolled(&self, phase: &'static str, pods: i32, from: u64) -> anyhow::Result<()> {
         let watch = self.raised.watch(Kind::Deployment);
         until(watch, |object| match object {
@@ -227,7 +228,7 @@ impl<T: Fn(&Progress)> Scale<T> {
         .await
     }
 
-    /// Evicts all pods of a node, and waits until others have replaced them.
+    /// Evicts all pods of a node and waits until their replacements are ready.
     async fn drain(&self, name: &str) -> anyhow::Result<()> {
         let (client, phase) = (&self.raised.client, "drain");
         let nodes: Api<Node> = Api::new(client.clone(), "");
@@ -241,7 +242,7 @@ impl<T: Fn(&Progress)> Scale<T> {
         });
         try_join_all(evictions).await?;
         self.report(phase, of, of);
-        // The pods elsewhere: those that were there, and those that replace the evicted ones.
+        // Count the ready pods on other nodes, including the replacements of the evicted pods.
         let (watch, mut elsewhere) = (self.raised.watch(Kind::Pod), BTreeSet::new());
         until(watch, |object| {
             let Object::Pod(pod) = object else { return None };
@@ -255,7 +256,7 @@ impl<T: Fn(&Progress)> Scale<T> {
         .await
     }
 
-    /// Starts single pods, one after the other, and measures each until it runs.
+    /// Starts standalone pods one by one and measures the time until each is running.
     async fn starts(&self) -> anyhow::Result<Figures> {
         let (begun, mut counts) = (Instant::now(), Counts::new()?);
         let asked: RefCell<BTreeMap<String, Instant>> = RefCell::default();
@@ -284,7 +285,7 @@ impl<T: Fn(&Progress)> Scale<T> {
             (usize::try_from(done).is_ok_and(|done| done == STARTS)).then_some(())
         });
         tokio::try_join!(creating, running)?;
-        // Their number is not that of the report.
+        // Delete the standalone pods, which the reported pod count does not include.
         for number in 0..STARTS {
             let pod = ResourceRef::object(Kind::Pod, "default", &format!("start-{number}"));
             self.raised.client.delete(&pod, DeleteRequest::default()).await?;
@@ -293,7 +294,7 @@ impl<T: Fn(&Progress)> Scale<T> {
     }
 }
 
-/// A pod without a controller.
+/// Returns a pod without a controller.
 fn single(name: &str) -> Pod {
     let mut pod = Pod::default();
     name.clone_into(&mut pod.metadata.name);

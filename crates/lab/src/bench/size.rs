@@ -1,4 +1,4 @@
-//! Measures the cost of many objects: memory, a list, a snapshot, a restart, a new member.
+//! Measures the cost of storing many objects: memory use and the time to list, snapshot, restart and add a member.
 
 use std::time::{Duration, Instant};
 
@@ -11,7 +11,7 @@ use squall_cluster::{MemberName, Role, leaders};
 use crate::bench::load::Load;
 use crate::bench::store::{Bench, NAMESPACE, Options, Target, Workload, prepare};
 
-/// How long writes are timed, with and without snapshots.
+/// How long write latency is measured, both with and without snapshots.
 const WRITES: Duration = Duration::from_secs(10);
 /// The number of concurrent writers.
 const WRITERS: usize = 16;
@@ -26,21 +26,21 @@ pub struct SizeReport {
     pub value_bytes: usize,
     /// The time to create the objects, in seconds.
     pub fill_seconds: f64,
-    /// The memory of each apiserver after that, in MiB.
+    /// The memory of each apiserver after the objects were created, in MiB.
     pub resident_mib: Vec<f64>,
     /// The time to list all objects, in seconds.
     pub list_seconds: f64,
-    /// The time until a client had a snapshot, in seconds.
+    /// The time to download a snapshot, in seconds.
     pub snapshot_seconds: f64,
     /// The snapshot's size, in MiB.
     pub snapshot_mib: f64,
     /// The 99.9th percentile of the latency of writes by 16 clients, in milliseconds.
     pub write_p999_ms: f64,
-    /// The same while snapshots are continuously taken from the leader.
+    /// The same percentile while snapshots are continuously taken from the leader.
     pub write_p999_ms_during_snapshots: f64,
     /// The time from a killed apiserver's restart until it agreed with the others, in seconds.
     pub restart_seconds: f64,
-    /// The time until a new apiserver had caught up and voted, in seconds.
+    /// The time until a new apiserver had caught up and become a voter, in seconds.
     pub new_member_seconds: f64,
 }
 
@@ -57,7 +57,7 @@ impl Bench {
         let start = Instant::now();
         let all = ResourceRef::collection(Kind::ConfigMap, NAMESPACE);
         let (_, listed) = self.client.list(&all, "", "", "").await?;
-        anyhow::ensure!(listed.len() >= objects, "only {} objects", listed.len());
+        anyhow::ensure!(listed.len() >= objects, "the list returned only {} objects", listed.len());
         let list_seconds = start.elapsed().as_secs_f64();
         drop(listed);
         let write_p999_ms = self.timed_writes(value_bytes, objects).await?;
@@ -107,7 +107,7 @@ impl Bench {
             Options { workload: Workload::Put, load, target: Target::Leader, connections: 8, value_bytes, keys };
         let figures = self.measure(&options).await?;
         if let Some(error) = figures.first_error {
-            anyhow::bail!("{} writes failed, the first: {error}", figures.errors);
+            anyhow::bail!("{} writes failed, first error: {error}", figures.errors);
         }
         Ok(figures.p999_ms)
     }

@@ -10,13 +10,13 @@ use squall_cluster::{Cluster, Lifetime, MemberName, Options, ThreadTime, Usage, 
 /// How long a cluster runs before it counts as idle.
 const SETTLE: Duration = Duration::from_secs(5);
 
-/// The results.
+/// The results of the startup benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
     /// The time from the first process until every node is ready, for each run, in seconds, shortest first.
     pub ready_seconds: Vec<f64>,
-    /// The CPU time of all members until then, for each run, in seconds, least first.
+    /// The CPU time of all members until the cluster is ready, for each run, in seconds, lowest first.
     pub ready_cpu_seconds: Vec<f64>,
     /// How long the last cluster was measured while idle.
     pub idle_seconds: f64,
@@ -32,15 +32,16 @@ pub struct Idle {
     pub member: MemberName,
     /// The CPU time in percent of one core.
     pub cpu_percent: f64,
-    /// The memory in MiB.
+    /// The resident set size, in MiB.
     pub resident_mib: f64,
-    /// The same with only its share of the pages that others have too.
+    /// The proportional set size, in MiB: shared pages are divided among the processes that use them.
     pub proportional_mib: f64,
-    /// How often its threads woke up in a second.
+    /// The number of thread wake-ups per second.
     pub wake_ups: f64,
 }
 
-/// Starts this many clusters in sequence, and measures the last one while idle. `told` receives progress lines.
+/// Starts `runs` clusters in sequence and measures the last one while it is idle. `on_progress` receives progress
+/// lines.
 pub async fn run(
     options: &Options,
     runs: usize,
@@ -62,7 +63,7 @@ pub async fn run(
         told(format!("run {run} of {runs}: ready after {seconds:.2} s"));
         ready_seconds.push(seconds);
         if run == runs {
-            told(format!("watching it for {} s while idle", idle.as_secs()));
+            told(format!("measuring the idle cluster for {} s", idle.as_secs()));
             (idle_seconds, members) = watch(&cluster, idle).await?;
         }
         cluster.down()?;
@@ -89,7 +90,7 @@ async fn watch(cluster: &Cluster, idle: Duration) -> anyhow::Result<(f64, Vec<Id
     Ok((seconds, members.collect::<Option<_>>().context("reading the memory of the members")?))
 }
 
-/// The time that a member has run since its start, and in how many turns.
+/// The CPU time of a member since it started, and the number of times that it was scheduled.
 struct Spent {
     member: MemberName,
     pid: i32,
@@ -97,13 +98,13 @@ struct Spent {
     turns: u64,
 }
 
-/// Reads the times of the threads: that of a process is counted in hundredths of a second, and a member needs less.
+/// Reads per-thread CPU times, because the process total has a resolution of 10 ms and a member may use less.
 fn spent(cluster: &Cluster) -> anyhow::Result<Vec<Spent>> {
     let of = |member| {
-        let pid = cluster.state(member).1.with_context(|| format!("{member} has ended"))?;
+        let pid = cluster.state(member).1.with_context(|| format!("{member} is not running"))?;
         let threads = ThreadTime::of_process(pid);
         let ran = threads.iter().map(|thread| thread.ran).sum::<Duration>();
-        // Not every system counts by thread.
+        // Not every system reports per-thread times.
         let ran = ran.max(Usage::of_process(pid).map_or(Duration::ZERO, |usage| usage.cpu));
         Ok(Spent { member, pid, ran, turns: threads.iter().map(|thread| thread.turns).sum() })
     };

@@ -63,7 +63,7 @@ pub struct Options {
     pub keys: usize,
 }
 
-/// The results.
+/// The results of the store benchmark.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -91,7 +91,7 @@ pub struct MemberCost {
     pub fsyncs: u64,
     /// The memory at the end, in MiB.
     pub resident_mib: f64,
-    /// The most memory that it ever had, in MiB.
+    /// The peak memory, in MiB.
     pub peak_mib: f64,
 }
 
@@ -99,7 +99,7 @@ pub struct MemberCost {
 pub struct Bench {
     pub(super) cluster: Cluster,
     pub(super) client: Client,
-    /// Keeps the folder until the end.
+    /// Deletes the cluster's directory when dropped.
     _folder: tempfile::TempDir,
 }
 
@@ -111,7 +111,7 @@ impl Bench {
         cluster.start_all()?;
         let client = cluster.client()?;
         wait_until_ready(&mut cluster, &client, PATIENCE).await?;
-        // The controller-managers would follow every change; only the store is to be measured.
+        // Stop the controller-managers, which would watch every change, so that only the store is measured.
         for member in cluster.members().into_iter().filter(|member| member.role == Role::ControllerManager) {
             cluster.stop(member)?;
         }
@@ -144,7 +144,7 @@ impl Bench {
         Ok(Report { workload: options.workload, clients: options.load.clients, members: members.collect(), figures })
     }
 
-    /// Measures without the members' cost, on existing keys.
+    /// Measures a workload on existing keys, without per-member costs.
     pub(super) async fn measure(&self, options: &Options) -> anyhow::Result<Figures> {
         let (leader, _) = wait_for("a Raft leader", || leaders::raft_leader(&self.client)).await?;
         let connections = self.connections(options, leader)?;
@@ -180,14 +180,14 @@ impl Bench {
     }
 }
 
-/// The counters of one apiserver since its start.
+/// The counters of one apiserver since it started.
 pub(super) struct Reading {
     pub(super) member: MemberName,
     pub(super) usage: Usage,
     fsyncs: u64,
 }
 
-/// Returns a counter from OpenMetrics text; 0 if it does not exist.
+/// Returns the value of a counter in OpenMetrics text, or 0 if the counter is missing.
 fn count_of(metrics: &str, name: &str) -> u64 {
     let value = metrics.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(' '));
     value.and_then(|value| value.parse().ok()).unwrap_or(0)
@@ -216,7 +216,7 @@ pub(super) async fn prepare(client: &Client, options: &Options, value: &str) -> 
         }
     });
     let results: Vec<Result<(), squall_client::Error>> = made.buffer_unordered(PREPARE).collect().await;
-    results.into_iter().collect::<Result<(), _>>().context("making the keys")
+    results.into_iter().collect::<Result<(), _>>().context("creating the keys")
 }
 
 fn asking(options: &Options, connections: &[Client], value: &str) -> Vec<Asking> {
@@ -233,7 +233,7 @@ fn asking(options: &Options, connections: &[Client], value: &str) -> Vec<Asking>
     (0..options.load.clients).map(client).collect()
 }
 
-/// One client of the load.
+/// One load client.
 struct Asking {
     client: Client,
     workload: Workload,
@@ -250,7 +250,7 @@ impl load::Client for Asking {
     async fn ask(&mut self) -> anyhow::Result<()> {
         self.count += 1;
         let number = match self.workload {
-            // Each client has its own key, so that conditions hold.
+            // Each client has its own key, so its preconditions always hold.
             Workload::ConditionalPut => self.number % self.keys,
             _ => (self.number + self.count * self.stride) % self.keys,
         };
@@ -270,7 +270,7 @@ impl load::Client for Asking {
             Workload::Range => {
                 let all = ResourceRef::collection(Kind::ConfigMap, NAMESPACE);
                 let (_, objects) = self.client.list(&all, "", "", "").await?;
-                anyhow::ensure!(objects.len() >= self.keys, "only {} objects", objects.len());
+                anyhow::ensure!(objects.len() >= self.keys, "the list returned only {} objects", objects.len());
                 Ok(())
             }
             Workload::Watch => anyhow::bail!("watchers send no requests"),
@@ -281,7 +281,7 @@ impl load::Client for Asking {
 impl Asking {
     async fn put(&self, one: &ResourceRef, mut map: ConfigMap) -> anyhow::Result<String> {
         if self.workload == Workload::Put {
-            // An update without a change is not written, so each must differ.
+            // The apiserver skips updates that change nothing, so each update must differ.
             map.data.insert("count".to_owned(), self.count.to_string());
         }
         let reply = self.client.update(one, manifest(&map.into()), WriteOptions::default()).await?;

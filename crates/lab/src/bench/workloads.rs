@@ -1,5 +1,5 @@
-//! Compares what pods cost by the kind of their workload: in one cluster, each kind has as many created in turn, several
-//! times.
+//! Compares the cost of pods across workload kinds. In one cluster, each kind creates the same number of pods in turn,
+//! for several rounds.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -18,7 +18,7 @@ use squall_cluster::Options;
 use crate::bench::load::median;
 use crate::bench::raised::{Raised, until};
 
-/// How often each kind is measured.
+/// The number of times that each kind is measured.
 const ROUNDS: usize = 3;
 const NAME: &str = "bench";
 
@@ -27,17 +27,17 @@ const NAME: &str = "bench";
 #[serde(rename_all = "lowercase")]
 #[value(rename_all = "lower")]
 pub enum Workload {
-    /// The kind that the others are compared with.
+    /// The baseline for the other kinds.
     Deployment,
-    /// A StatefulSet whose pods do not wait for each other.
+    /// A StatefulSet with parallel pod management.
     StatefulSet,
     /// A DaemonSet: one pod on each node.
     DaemonSet,
-    /// A Job all of whose pods run at once.
+    /// A Job that runs all its pods at once.
     Job,
 }
 
-/// The results.
+/// The results of the workload comparison.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
@@ -45,11 +45,11 @@ pub struct Report {
     pub pods: i32,
     /// The number of nodes.
     pub nodes: usize,
-    /// The cost by kind, that of a Deployment first.
+    /// The cost of each kind, starting with Deployment.
     pub workloads: Vec<Cost>,
 }
 
-/// The cost of creating the pods of a workload, until all are ready: the medians of several rounds.
+/// The cost of creating the pods of a workload until all are ready. Each value is the median of several rounds.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Cost {
@@ -57,24 +57,25 @@ pub struct Cost {
     pub workload: Workload,
     /// The duration in seconds.
     pub seconds: f64,
-    /// The duration in times of that of a Deployment.
+    /// The duration relative to a Deployment.
     pub time_ratio: f64,
     /// The CPU time of all processes of each role, in seconds.
     pub cpu_seconds: BTreeMap<String, f64>,
-    /// The CPU time of all processes in times of that of a Deployment.
+    /// The CPU time of all processes relative to a Deployment.
     pub cpu_ratio: f64,
     /// The number of store revisions per pod.
     pub writes_per_pod: f64,
 }
 
-/// One creation.
+/// The cost of creating a workload once.
 struct Sample {
     seconds: f64,
     cpu_seconds: BTreeMap<String, f64>,
     writes_per_pod: f64,
 }
 
-/// Runs the comparison in an empty folder. `told` receives each creation with its seconds.
+/// Runs the comparison in an empty directory. `on_progress` receives the kind and the duration in seconds of each
+/// creation.
 pub async fn run(
     folder: &Path,
     options: &Options,
@@ -84,7 +85,7 @@ pub async fn run(
 ) -> anyhow::Result<Report> {
     let mut raised = Raised::raise(folder, options).await?;
     let mut samples: BTreeMap<Workload, Vec<Sample>> = BTreeMap::new();
-    // The first pods of a cluster cost more than all later ones, of whichever kind they are.
+    // Warm up: the first pods of a cluster cost more than later pods, whatever their kind.
     sample(&raised, Workload::Deployment, pods).await?;
     let workloads: BTreeSet<Workload> = others.iter().copied().chain([Workload::Deployment]).collect();
     for _ in 0..ROUNDS {
@@ -136,7 +137,7 @@ impl Workload {
         }
     }
 
-    /// Where its status has the number of pods that are ready.
+    /// Returns the JSON pointer to the number of ready pods in the workload's status.
     fn ready(self) -> &'static str {
         match self {
             Self::Deployment | Self::StatefulSet => "/status/availableReplicas",

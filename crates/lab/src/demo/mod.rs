@@ -1,6 +1,6 @@
-//! The demo: a rollout under load, in which both leaders are killed. A scenario like any other, with a summary of its own.
+//! The demo: a rollout under load in which both leaders are killed. It is an ordinary scenario with a custom summary.
 //!
-//! `demo.yaml` is the scenario, `phase` names where it is, `summary` sums up its record.
+//! `demo.yaml` is the scenario, [`Phase`] tracks its progress, and [`Summary`] summarizes its record.
 
 mod phase;
 mod summary;
@@ -14,21 +14,21 @@ pub use phase::Phase;
 pub use summary::{Summary, Takeover};
 
 use crate::scenario::{Scenario, built_in};
-use crate::stage::{self, Audience, RunOptions, View as StageView};
+use crate::stage::{self, Audience, RunOptions, View as RunnerView};
 
 const SCENARIO: &str = include_str!("demo.yaml");
 
-/// A moment of the demo.
+/// A snapshot of the running demo.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct View {
-    /// Where the demo is.
+    /// The current phase.
     pub phase: Phase,
     /// Pods, leaders and requests.
-    pub stage: StageView,
+    pub stage: RunnerView,
 }
 
-/// Runs the demo in an empty folder. `views` receives what can be seen meanwhile. An error means that the demo could not be
-/// carried through; whether it passed is in the summary.
+/// Runs the demo in an empty directory and sends live snapshots to `views`. An error means that the demo could not
+/// complete; the summary says whether it passed.
 pub async fn run(
     folder: &Path,
     nodes: usize,

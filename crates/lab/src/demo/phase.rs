@@ -1,8 +1,8 @@
-//! The phases of the demo, by the notes of its run.
+//! Derives the phase of the demo from the notes of its run.
 
 use crate::stage::Note;
 
-/// Where the demo is.
+/// A phase of the demo.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Phase {
     /// The processes are starting.
@@ -12,14 +12,14 @@ pub enum Phase {
     Deploying,
     /// The second version is rolling out, under load.
     RollingOut,
-    /// Both leaders were killed; the rollout goes on.
+    /// Both leaders were killed, and the rollout continues.
     Leaderless,
     /// The killed members are starting again.
     Rejoining,
 }
 
 impl Phase {
-    /// The phase that a note begins, if it begins one.
+    /// Returns the phase that `note` starts, if any.
     #[must_use]
     pub fn of(note: &Note) -> Option<Self> {
         let begins = [
@@ -31,15 +31,15 @@ impl Phase {
         begins.into_iter().find(|(text, _)| note.text.starts_with(text)).map(|(_, phase)| phase)
     }
 
-    /// The phase in a few words.
+    /// Returns a short description of the phase.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Starting => "starting the cluster",
             Self::Deploying => "deploying v1",
             Self::RollingOut => "rolling out v2 under load",
-            Self::Leaderless => "both leaders killed, rolling on",
-            Self::Rejoining => "the killed members are back, judging every revision",
+            Self::Leaderless => "both leaders killed, rollout continues",
+            Self::Rejoining => "killed members restarted, checking every revision",
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The summary of a played demo: figures, and every reason why it did not pass.
+//! Summarizes a demo run: its statistics and every reason for a failure.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -16,50 +16,50 @@ use crate::stage::Record;
 pub struct Takeover {
     /// The member that was killed.
     pub killed: String,
-    /// The office that it held: `Raft` or `controllers`.
+    /// What the member led: `Raft` or `controllers`.
     pub led: &'static str,
-    /// The Raft term, or the number of times that the Lease had changed hands, when it was killed.
+    /// The Raft term or the Lease's transition count when the member was killed.
     pub epoch: u64,
-    /// The member that leads since then.
+    /// The member that took over.
     pub successor: String,
-    /// The term or the number since then.
+    /// The successor's Raft term or Lease transition count.
     pub successor_epoch: u64,
-    /// The time until the successor was seen to lead, in seconds.
+    /// The time until the successor was observed to lead, in seconds.
     pub seconds: f64,
 }
 
-/// The whole result.
+/// The result of the demo.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Summary {
-    /// Every reason why it did not pass; empty if it did.
+    /// Every reason why the demo failed. Empty if it passed.
     pub reasons: Vec<String>,
     /// The timing profile.
     pub timing: String,
     /// The time from the first process to a ready cluster, in seconds.
     pub ready_seconds: f64,
-    /// The time from the change of the image until the rollout was complete, in seconds.
+    /// The time from the image change until the rollout was complete, in seconds.
     pub rollout_seconds: f64,
     /// The time of the whole demo, in seconds.
     pub total_seconds: f64,
-    /// Answered requests by version.
+    /// The number of successful requests, by version.
     pub requests: BTreeMap<String, usize>,
-    /// Failed requests.
+    /// The number of failed requests.
     pub failed_requests: usize,
-    /// The slowest answer, in milliseconds.
+    /// The slowest response time, in milliseconds.
     pub slowest_request_ms: f64,
     /// The leaders that were killed.
     pub faults: Vec<Takeover>,
-    /// The judgement of the history; `None` if the history is not complete.
+    /// The referee's judgement of the history, or `None` if the history is incomplete.
     pub verdict: Option<Judgement>,
-    /// The extremes of pods during the rollout.
+    /// The minimum and maximum pod counts during the rollout.
     pub extremes: Extremes,
-    /// The revision and the hash of the state that all apiservers have.
+    /// The revision and state hash that all apiservers agree on.
     pub agreed: (u64, String),
 }
 
 impl Summary {
-    /// Sums up a record.
+    /// Summarizes a record.
     #[must_use]
     pub fn of(record: &Record) -> Self {
         let offices = [("raft-leader", "Raft"), ("controller-leader", "controllers")];
@@ -87,14 +87,14 @@ impl Summary {
     }
 }
 
-/// The time of the rollout to v2: from its command to the end of the wait that follows it.
+/// Returns the start and end of the rollout to v2: from its command to the end of the following wait.
 fn rollout(record: &Record) -> (Duration, Duration) {
     let mut steps = record.arms.iter().flat_map(|arm| &arm.steps).skip_while(|step| !step.text.contains("set image"));
     let from = steps.next().map_or(Duration::ZERO, |step| step.from);
     (from, steps.next().map_or(from, |step| step.to))
 }
 
-/// The takeover after a fault; the error says why there was none.
+/// Returns the takeover after the fault `name`, or the reason why there was none.
 fn takeover(faults: &[FaultRecord], lanes: &[Lane], name: &str, office: &'static str) -> Result<Takeover, String> {
     let fault = faults.iter().find(|fault| fault.name == name).ok_or_else(|| format!("{name} was not killed"))?;
     let killed = fault.victims.first().ok_or_else(|| format!("{name} was not killed: {}", fault.receipt.text))?;

@@ -1,5 +1,5 @@
-//! Compares the objects of two runs, apart from what differs between any two: generated names, uids, times, addresses, and
-//! whatever else the runs without faults do not agree on. Pure.
+//! Compares the objects of a run with the baseline runs. Ignores what differs between any two runs: generated names,
+//! UIDs, timestamps, addresses, and every field on which the baseline runs disagree. Does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::fmt::{self, Display};
@@ -10,12 +10,12 @@ use super::trace::Trace;
 use crate::objects::{Change, State};
 use crate::tap::stem;
 
-/// Kinds that record how things came about, or whose objects are cut up in any way.
+/// Kinds that are not compared, because they record history or are split into objects arbitrarily.
 const RECORDS: [&str; 5] =
     ["ControllerRevision", "CustomResourceDefinition", "EndpointSlice", "IPAddress", "VolumeAttachment"];
-/// Kinds that stay on purpose when their user goes.
+/// Kinds that intentionally outlive the objects that use them.
 pub const STAYING: [&str; 2] = ["PersistentVolumeClaim", "PersistentVolume"];
-/// Fields that say how things came about, where the scheduler has put them, or which cluster this is.
+/// Fields that record history, scheduler placement or the identity of the cluster.
 const INCIDENTAL: [&str; 13] = [
     "ca.crt",
     "collisionCount",
@@ -31,51 +31,51 @@ const INCIDENTAL: [&str; 13] = [
     "resourceVersion",
     "volume.kubernetes.io/selected-node",
 ];
-/// The beginnings of such fields, and of the names of such items.
+/// Name prefixes of further incidental fields and list items.
 const INCIDENTAL_BEGINNINGS: [&str; 2] = ["deployment.kubernetes.io/", "kube-api-access-"];
-/// The users of the apiservers themselves.
+/// The user names under which the apiservers write.
 const SERVERS: [&str; 3] = ["", "system:apiserver", "kube-apiserver"];
-/// The length of a uid, and the most of a name.
+/// The length of a UID and the maximum length of a name.
 const UID: usize = 36;
 const NAME: usize = 253;
-/// So much of a value is shown.
-const SHOWN: usize = 80;
+/// The maximum number of characters of a value in a message.
+const MAX_VALUE_CHARS: usize = 80;
 
-/// The values of an object by their paths.
+/// The flattened values of an object, by field path.
 type Fields = BTreeMap<String, String>;
-/// Objects by their aliases, with kind and namespace. Those with generated names share one.
+/// Flattened objects by normalized name, including kind and namespace. Objects with generated names share one entry.
 type Picture = BTreeMap<String, Vec<Fields>>;
 
-/// How the runs without faults end each scene.
+/// The settled state of each phase in the baseline runs, and the rules for comparing other runs with it.
 #[derive(Debug, Default)]
 pub struct Likeness {
     ignored: Vec<String>,
-    /// The names that all of them have, with their kinds.
+    /// The kinds and names of the objects that exist in every baseline run.
     stable: BTreeSet<(&'static str, String)>,
-    /// The kinds of which the program makes names up.
+    /// The kinds for which the controller invents names that differ between runs.
     varying: BTreeSet<&'static str>,
-    /// The objects and paths on which they disagree. An empty path is the number of such objects.
+    /// The objects and field paths on which the baseline runs disagree. An empty path stands for the object count.
     masked: BTreeSet<(String, String)>,
     pictures: BTreeMap<usize, Picture>,
 }
 
-/// A difference between a run and those without faults.
+/// A difference between a run and the baseline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Difference {
-    /// The objects: `Pod default/web-*`.
+    /// The normalized name of the objects, such as `Pod default/web-*`.
     pub who: String,
-    /// The field; empty for their number.
+    /// The field path, or an empty string if the object count differs.
     pub path: String,
     has: String,
     should: String,
 }
 
-/// The words that replace the generated names and the uids of a run.
+/// Maps the generated names and UIDs of a run to aliases that are the same in every run.
 #[derive(Default)]
 pub struct Aliases(HashMap<String, String>);
 
 impl Likeness {
-    /// Learns from runs without faults.
+    /// Builds the expected states from the baseline runs.
     pub fn of(traces: &[Trace], ignored: &[String]) -> Self {
         let mut likeness = Self { ignored: ignored.to_vec(), ..Self::default() };
         let names = |trace: &Trace| -> BTreeSet<(&'static str, String)> {
@@ -92,7 +92,7 @@ impl Likeness {
                 let picture = likeness.picture(state, &aliases);
                 let first = likeness.pictures.entry(number).or_insert_with(|| picture.clone());
                 for Difference { who, path, has, should } in differences(&picture, first) {
-                    // A key that is made up is another one in each run.
+                    // A generated map key differs in every run, so mask the whole map.
                     let is_made_up = [has, should].iter().any(|value| value == NONE);
                     let parent = path.rsplit_once('.').filter(|_| is_made_up).map(|(parent, _)| parent.to_owned());
                     likeness.masked.insert((who, parent.unwrap_or(path)));
@@ -102,36 +102,37 @@ impl Likeness {
         likeness
     }
 
-    /// Returns how the objects at the end of a scene differ from those without faults.
+    /// Returns how `state`, at the end of phase `number`, differs from the baseline.
     pub fn compare(&self, number: usize, trace: &Trace, state: &State) -> Vec<Difference> {
         let Some(wanted) = self.pictures.get(&number) else { return Vec::new() };
         let mut found = differences(&self.picture(state, &self.aliases(&trace.changes)), wanted);
         found.retain(|it| !self.masked.iter().any(|(who, path)| *who == it.who && is_within(&it.path, path)));
-        // What stays for good was perhaps never needed, if a step was overtaken.
+        // If a step started before the previous step settled, a retained object may never have been needed.
         if trace.scenes.iter().any(|scene| scene.rest.is_none()) {
             found.retain(|it| it.who.split(' ').next().is_none_or(|kind| !STAYING.contains(&kind)));
         }
         found
     }
 
-    /// Returns what is not compared, since it differs even without faults.
+    /// Returns the objects and fields that are not compared because they differ between baseline runs.
     pub fn masked(&self) -> Vec<String> {
         self.masked.iter().map(|(who, path)| format!("{who} {path}").trim_end().to_owned()).collect()
     }
 
-    /// Whether the user has said that a kind does not matter.
+    /// Returns whether the `ignore` list covers the whole kind of the changed object.
     pub fn ignores(&self, change: &Change) -> bool {
         self.ignored_paths(change).any(str::is_empty)
     }
 
-    /// Returns what the user has said does not matter of an object: each a path, or nothing for all of it.
+    /// Returns the field paths that the `ignore` list names for the changed object. An empty path means the whole
+    /// object.
     fn ignored_paths(&self, change: &Change) -> impl Iterator<Item = &str> {
         let info = change.kind.info();
         let parts = self.ignored.iter().map(|ignored| ignored.split_at(ignored.find('.').unwrap_or(ignored.len())));
         parts.filter(|(kind, _)| kind.eq_ignore_ascii_case(info.kind) || *kind == info.plural).map(|(_, path)| path)
     }
 
-    /// Returns the aliases of the objects in these changes.
+    /// Returns the aliases of the objects created in `changes`.
     pub fn aliases(&self, changes: &[Change]) -> Aliases {
         let mut aliases = Aliases::default();
         for change in changes.iter().filter(|change| change.is_new) {
@@ -159,13 +160,13 @@ impl Likeness {
 }
 
 impl Aliases {
-    /// Names an object as every run does: `Pod default/web-*`.
+    /// Returns a name for the object that is the same in every run, such as `Pod default/web-*`.
     pub fn who(&self, change: &Change) -> String {
         let place = [change.meta("namespace"), change.meta("name")].map(|name| self.of(name)).join("/");
         format!("{} {}", change.kind.info().kind, place.trim_start_matches('/'))
     }
 
-    /// Returns a text with the aliases in the place of names and uids, also where these begin or end a longer word.
+    /// Replaces the names and UIDs in `text` with their aliases, including where they start or end a longer word.
     pub fn of(&self, text: &str) -> String {
         let is_between = |letter: char| !letter.is_ascii_alphanumeric() && letter != '-';
         let replaced = text.split_inclusive(is_between).map(|piece| {
@@ -184,12 +185,12 @@ impl Aliases {
 
 fn matters(change: &Change) -> bool {
     let kind = change.kind.info().kind;
-    // A Deployment keeps one for each version that it has seen.
+    // A Deployment keeps an empty ReplicaSet for each version that it has seen.
     let is_old_version = kind == "ReplicaSet" && change.object["spec"]["replicas"] == 0;
     !RECORDS.contains(&kind) && !is_old_version && !SERVERS.contains(&change.user.as_str())
 }
 
-/// Returns an object with what its incidental fields mean.
+/// Returns the object with its incidental fields reduced to their meaning, such as whether it is being deleted.
 fn essence(change: &Change) -> Value {
     let mut object = Value::clone(&change.object);
     let (generation, status) = (object["metadata"]["generation"].clone(), object["status"].clone());
@@ -205,27 +206,27 @@ fn essence(change: &Change) -> Value {
     object
 }
 
-/// Whether a path is another one, or below it.
+/// Returns whether `path` equals `other` or is nested in it.
 fn is_within(path: &str, other: &str) -> bool {
     path.strip_prefix(other).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 fn is_incidental(path: &str, name: &str) -> bool {
-    // Users have such fields too.
+    // User data may have fields with these names too.
     let is_content =
         [".data", ".spec"].iter().any(|it| is_within(path, it)) && ["message", "generation"].contains(&name);
     !is_content && INCIDENTAL.contains(&name)
         || INCIDENTAL_BEGINNINGS.iter().any(|beginning| name.starts_with(beginning))
 }
 
-/// Returns a text without the addresses of a cluster, which has a network of its own.
+/// Replaces loopback addresses in `text`, because each cluster has its own address range.
 fn without_addresses(text: &str) -> String {
     let pieces = text.split("127.").map(|piece| piece.trim_start_matches(|it: char| it.is_ascii_digit() || it == '.'));
     let first = text.split("127.").next();
     first.into_iter().chain(pieces.skip(1)).collect::<Vec<_>>().join("ADDRESS")
 }
 
-/// Whether a text begins like `2026-01-31T`.
+/// Returns whether `text` starts like a timestamp, such as `2026-01-31T`.
 fn is_time(text: &str) -> bool {
     matches!(text.as_bytes(), [b'1' | b'2', _, _, _, b'-', _, _, b'-', _, _, b'T' | b' ', ..])
 }
@@ -245,7 +246,7 @@ fn flatten(value: &Value, path: &str, aliases: &Aliases, fields: &mut Fields) {
             if keys.len() == items.len() {
                 return items.iter().for_each(|item| below(&key(item).unwrap_or_default(), item));
             }
-            // Their order is that in which things came about.
+            // Sort the items, because their order only reflects timing.
             let mut items: Vec<String> = items.iter().map(|item| joined(item, aliases)).collect();
             items.sort();
             format!("[{}]", items.join(", "))
@@ -264,10 +265,10 @@ fn joined(item: &Value, aliases: &Aliases) -> String {
     texts.collect::<Vec<_>>().join(" ")
 }
 
-/// Stands for a field that an object lacks.
-const NONE: &str = "nothing";
+/// The placeholder for a missing field.
+const NONE: &str = "unset";
 
-/// Returns the differences: those of numbers first.
+/// Returns the differences between two snapshots, with differences in object counts first.
 fn differences(has: &Picture, should: &Picture) -> Vec<Difference> {
     let mut found = Vec::new();
     for who in has.keys().chain(should.keys()).collect::<BTreeSet<_>>() {
@@ -300,11 +301,11 @@ impl Display for Difference {
         let Self { who, path, has, should } = self;
         match (path.as_str(), has.as_str(), should.as_str()) {
             ("", "0", "1") => write!(f, "{who} is missing"),
-            ("", "1", "0") => write!(f, "{who} exists, and without faults it does not"),
-            ("", ..) => write!(f, "there are {has} of {who}, and {should} without faults"),
+            ("", "1", "0") => write!(f, "{who} exists, but not in the runs without faults"),
+            ("", ..) => write!(f, "found {has} of {who}, expected {should}"),
             _ => {
                 let [has, should] = [has, should].map(|value| value.replace(char::is_control, " "));
-                write!(f, "{who} has {has:.SHOWN$} at {path}, and {should:.SHOWN$} without faults")
+                write!(f, "{who}: {path} is {has:.MAX_VALUE_CHARS$}, expected {should:.MAX_VALUE_CHARS$}")
             }
         }
     }
@@ -316,7 +317,8 @@ mod tests {
 
     use super::*;
 
-    /// A run in which the program makes a pod whose name is generated, one whose name it makes up, and one that names both.
+    /// Returns a run in which the controller creates a pod with a generated name, a pod with an invented name, and a
+    /// pod that refers to both.
     fn run(random: &str, edit: impl Fn(&mut Value)) -> Trace {
         let (generated, uid) = (format!("web-{random}"), format!("{random}aaa-1111-2222-3333-444444444444"));
         let mut last = json!({
@@ -351,11 +353,11 @@ mod tests {
     #[test]
     fn another_value_and_another_number_are_differences() {
         let mut other = run("npqrs", |last| last["spec"]["size"] = 2.into());
-        assert_eq!(compared(&other, &[]), ["Pod list has 2 at .spec.size, and 1 without faults"]);
+        assert_eq!(compared(&other, &[]), ["Pod list: .spec.size is 2, expected 1"]);
         other.stores("explored", json!({"metadata": {"name": "web-tvwxz", "generateName": "web-"}}));
-        assert_eq!(compared(&other, &["Pod.spec.size"]), ["there are 2 of Pod web-*, and 1 without faults"]);
+        assert_eq!(compared(&other, &["Pod.spec.size"]), ["found 2 of Pod web-*, expected 1"]);
         assert_eq!([compared(&other, &["pods"]).len(), compared(&other, &["pod.spec.siz"]).len()], [0, 2]);
         let worded = run("npqrs", |last| last["spec"]["message"] = "at 127.64.0.9:80".into());
-        assert_eq!(compared(&worded, &[]), ["Pod list has at ADDRESS:80 at .spec.message, and nothing without faults"]);
+        assert_eq!(compared(&worded, &[]), ["Pod list: .spec.message is at ADDRESS:80, expected unset"]);
     }
 }

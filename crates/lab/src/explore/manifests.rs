@@ -1,31 +1,31 @@
-//! Sorts the manifests that come with a controller: what it needs before it starts, and what its users create.
+//! Sorts a controller's manifests into what it needs before it starts and what its users create.
 
 use serde_json::Value;
 
 use super::subject::{Act, Subject};
 
-/// Where a project keeps its definitions and its samples.
+/// The directories that are searched for CRDs and sample objects.
 pub const PLACES: [&str; 9] =
     [".", "config/crd/bases", "config/samples", "crds", "deploy", "deploy/crds", "manifests", "examples", "samples"];
 const DEFINITION: &str = "CustomResourceDefinition";
-/// These kinds give a program its namespace and its rights.
+/// The kinds that give a controller its namespace and its RBAC permissions.
 const RIGHTS: [&str; 6] = ["Namespace", "ServiceAccount", "Role", "RoleBinding", "ClusterRole", "ClusterRoleBinding"];
 
-/// A file with its objects.
+/// A manifest file and its objects.
 #[derive(Debug, Clone)]
 pub struct Document {
-    /// Its path.
+    /// The path of the file.
     pub file: String,
-    /// Its objects.
+    /// The objects in the file.
     pub objects: Vec<Value>,
 }
 
-/// The way in which the files were chosen.
+/// How the manifest files were selected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Choice {
-    /// The user has named them: all their objects are meant.
+    /// The user named the files. All their objects are used.
     Named,
-    /// They lay beside the program: only definitions and objects of their kinds are meant, and rights if it needs any.
+    /// The files were found in the project. Only CRDs, their custom resources and any required RBAC objects are used.
     Found,
 }
 
@@ -34,7 +34,7 @@ fn kind(object: &Value) -> &str {
 }
 
 impl Subject {
-    /// Adds the objects of files. Those of users are one step for each file.
+    /// Adds the objects in `documents`. The user objects of each file become one step.
     pub fn take(&mut self, documents: &[Document], choice: Choice) {
         let all = documents.iter().flat_map(|document| &document.objects);
         let definitions: Vec<&Value> = all.filter(|object| kind(object) == DEFINITION).collect();
@@ -53,7 +53,7 @@ impl Subject {
 }
 
 impl Document {
-    /// Applies some of its objects: the file itself if that is all of them.
+    /// Returns an action that applies the selected objects, or the file itself if all its objects are selected.
     fn act(&self, is_meant: impl Fn(&Value) -> bool) -> Option<Act> {
         let meant: Vec<_> =
             self.objects.iter().filter(|it| is_meant(it)).filter_map(Value::as_object).cloned().collect();

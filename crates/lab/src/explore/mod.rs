@@ -1,10 +1,11 @@
-//! Tries each write of a controller as a crash point, and each of its views as stale. The controller is any program that takes
-//! a kubeconfig; it is not changed, and nothing stands between it and the apiserver.
+//! Tests a controller by crashing it at each write and by making each of its watch caches stale. The controller can be
+//! any program that takes a kubeconfig. It runs unmodified, with no proxy between it and the apiserver.
 //!
-//! A `subject` is the program and what users do; `manifests` makes one of the files beside it. A `run` plays that on a cluster of
-//! its own, where `program` starts and kills it, and leaves a `trace`. Some runs without faults are the `reference`: each `plan`
-//! follows from them, and `likeness` compares how a run with a fault ends. The `rules` judge the rest. `search` plays all plans
-//! and shrinks those that fail, and `report` tells of them.
+//! - `project` defines the controller and the user actions. `manifests` builds a project from a directory of manifests.
+//! - `run` runs a project on its own cluster and records a `trace`. `program` starts and kills the controller.
+//! - `baseline` holds the runs without faults. Each fault `plan` is derived from them.
+//! - `state_diff` compares the settled states of a run with the baseline, and `rules` checks the other properties.
+//! - `search` runs all plans and shrinks those that fail. `report` formats the findings.
 
 mod likeness;
 mod manifests;

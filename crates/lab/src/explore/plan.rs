@@ -1,4 +1,5 @@
-//! The plans: each is one fault at one moment, which the runs without faults have shown. Pure.
+//! Derives fault plans from the baseline runs. A plan is one fault at one fault point: a write or watch event that
+//! every baseline run contains. Does no I/O.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
@@ -11,34 +12,36 @@ use super::likeness::Likeness;
 use super::trace::{self, Trace, USERS};
 use crate::tap::{Deed, EVENT, Note, Position, Side, may_conflict};
 
-/// A fault of a plan. Those that find most come first.
+/// The fault that a plan injects. The variants that find the most bugs come first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Sort {
-    /// The program is killed when a write is done.
+    /// The controller is killed after a write is applied.
     CrashAfter,
-    /// From an event on, it sees no change of that kind until it rests.
+    /// Starting at an event, the controller sees no changes of that kind until the cluster settles.
     Hold,
-    /// It never sees what a step has made of an object: the next one changes that again.
+    /// The controller never sees a step's change to an object, because the next step changes the object again.
     Miss,
-    /// A write is done, and the connection breaks.
+    /// A write is applied, but the connection breaks before the response.
     LoseAnswer,
-    /// Users take the next step while a write is on its way.
+    /// The next step starts while a write is in flight.
     Hurry,
-    /// From an event on, it sees no change of that kind until users have taken the next step.
+    /// Starting at an event, the controller sees no changes of that kind until the next step has run.
     Lag,
-    /// It starts again after a step, and is shown the state before it.
+    /// The controller restarts after a step and lists the state from before that step.
     Rewind,
-    /// Likewise, and is shown the kind that users changed in the step before as they left it: each kind has its own cache.
+    /// Like [`Self::Rewind`], but only the kind that the previous step changed is stale, as of that change. Each kind
+    /// has its own watch cache.
     RewindFar,
-    /// It cannot renew its Lease, and a second process of it takes over before a step.
+    /// The controller cannot renew its Lease, and a second instance takes over before a step.
     Rival,
-    /// It is killed before a write is done.
+    /// The controller is killed before a write is applied.
     CrashBefore,
-    /// A write is answered with an error.
+    /// A write fails with this HTTP status code.
     Answer(i32),
-    /// From an event on, it sees no change of that kind until it rests, and then has to list again.
+    /// Starting at an event, the controller sees no changes of that kind until the cluster settles, and must then
+    /// relist.
     Skip,
-    /// A write takes until everything else rests.
+    /// A write is delayed until everything else has settled.
     Delay,
 }
 
@@ -62,18 +65,18 @@ const WORDS: [(&str, Sort); 17] = [
     ("delay", Sort::Delay),
 ];
 
-/// One fault at one moment: `2 crash-after POST pods web-* #1`.
+/// One fault at one fault point, such as `2 crash-after POST pods web-* #1`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Plan {
     pub(super) sort: Sort,
-    /// The number of its scene.
+    /// The number of the phase in which the fault is injected.
     pub(super) scene: usize,
-    /// Its request or event in that scene; `None` for the scene as a whole.
+    /// The request or event within the phase, or `None` for a fault that applies to the whole phase.
     pub(super) at: Option<Position>,
 }
 
 impl Sort {
-    /// Returns the fault at its position, if it has one.
+    /// Returns the action that the tap takes at the fault point, if the fault has one.
     pub(super) const fn deed(self) -> Option<Deed> {
         Some(match self {
             Self::CrashAfter => Deed::Crash(Side::After),
@@ -87,52 +90,52 @@ impl Sort {
         })
     }
 
-    /// Whether it goes on until the next step has been taken.
+    /// Returns whether the fault lasts until the next step has run.
     pub(super) const fn spans(self) -> bool {
         matches!(self, Self::Miss | Self::Hurry | Self::Lag)
     }
 
-    /// Whether it goes on until everything else rests.
+    /// Returns whether the fault lasts until everything else has settled.
     pub(super) const fn lasts(self) -> bool {
         matches!(self, Self::Hold | Self::Lag | Self::Miss | Self::Skip | Self::Delay | Self::Rewind)
     }
 }
 
 impl Plan {
-    /// Says what happens to the program.
+    /// Describes the fault for a report.
     pub(super) fn in_words(&self) -> String {
         let at = self.at.as_ref().map(Position::to_string).unwrap_or_default();
         match self.sort {
-            Sort::CrashAfter => format!("it is killed when {at} is done, and starts again"),
-            Sort::CrashBefore => format!("it is killed before {at} is done, and starts again"),
-            Sort::Hold => format!("its watches of that kind are late from {at} on"),
+            Sort::CrashAfter => format!("the controller is killed and restarted after {at}"),
+            Sort::CrashBefore => format!("the controller is killed and restarted before {at} is applied"),
+            Sort::Hold => format!("watch events of this kind are delayed, starting at {at}"),
             Sort::Lag => {
-                format!("its watches of that kind are late from {at} on, until users have taken the next step")
+                format!("watch events of this kind are delayed from {at} until the next step has run")
             }
-            Sort::Miss => format!("it never sees {at}: its watch is late, and expires after the next step"),
-            Sort::Skip => format!("its watches of that kind are late from {at} on, and then expire"),
-            Sort::LoseAnswer => format!("{at} is done, and the connection breaks"),
-            Sort::Answer(504) => format!("{at} is done, and answered with 504"),
-            Sort::Answer(code) => format!("{at} is answered with {code}"),
-            Sort::Hurry => format!("users take the next step while {at} is on its way"),
-            Sort::Delay => format!("{at} is slow"),
+            Sort::Miss => format!("the controller misses {at}: its watch is delayed and expires after the next step"),
+            Sort::Skip => format!("watch events of this kind are delayed from {at}, and then the watch expires"),
+            Sort::LoseAnswer => format!("{at} is applied, but the response is lost"),
+            Sort::Answer(504) => format!("{at} is applied, but returns 504"),
+            Sort::Answer(code) => format!("{at} fails with {code}"),
+            Sort::Hurry => format!("the next step starts while {at} is in flight"),
+            Sort::Delay => format!("{at} is delayed"),
             Sort::Rewind => {
-                "it starts again afterwards, and lists at an apiserver that has not seen any of it".to_owned()
+                "the controller then restarts and lists stale state from before the step".to_owned()
             }
             Sort::RewindFar => {
-                "it starts again afterwards, and an apiserver shows it the users' objects as of the step before"
+                "the controller then restarts and lists the user's objects as of the previous step"
                     .to_owned()
             }
-            Sort::Rival => "it cannot renew its Lease, and a second process has taken over".to_owned(),
+            Sort::Rival => "the controller cannot renew its Lease, and a second instance takes over".to_owned(),
         }
     }
 }
 
-/// Returns the plans for what all of these runs did, in the order in which they are tried.
+/// Returns the plans for the fault points that all `traces` share, in the order in which they are run.
 pub fn all(traces: &[Trace], likeness: &Likeness) -> Vec<Plan> {
     let Some(first) = traces.first() else { return Vec::new() };
     let aliases = likeness.aliases(&first.changes);
-    // A generated name is another one in each run.
+    // Generated names differ between runs, so match them by prefix.
     let general = |note: &Note| {
         let position = Position::of(&note.step)?;
         let name = aliases.of(&position.name);
@@ -148,7 +151,8 @@ pub fn all(traces: &[Trace], likeness: &Likeness) -> Vec<Plan> {
         for write in writes.iter().map(|(write, _)| write).collect::<BTreeSet<_>>() {
             let conflicts = writes.iter().all(|(other, call)| !write.counts(other) || may_conflict(call));
             for at in numbered(write, traces, place) {
-                // Before any other write is after the one before it.
+                // Only the first write needs `CrashBefore`: a crash before any other write equals a crash after the
+                // previous one.
                 let is_first = at.number == Some(1) && writes.first().is_some_and(|(first, _)| first == write);
                 let always = [Sort::CrashAfter, Sort::LoseAnswer, Sort::Delay].into_iter();
                 let always = always.chain((!overwritten.is_empty()).then_some(Sort::Hurry));
@@ -186,15 +190,15 @@ pub fn all(traces: &[Trace], likeness: &Likeness) -> Vec<Plan> {
     plans.into_iter().collect()
 }
 
-/// Returns a position with the numbers that are tried: the first, the second and the last that all runs have in a scene. Those
-/// between them are like the second.
+/// Returns the occurrences of `position` to test in a phase: the first, the second, and the last that all runs reach.
+/// The occurrences in between are assumed to behave like the second.
 fn numbered(position: &Position, traces: &[Trace], place: usize) -> Vec<Position> {
     let count = |trace: &Trace| {
         let notes = trace.scenes.get(place).map(|scene| trace.notes_of(scene)).unwrap_or_default();
         let is_event = position.method == EVENT;
         let notes = trace::at(notes, if is_event { Stage::Event } else { Stage::Asked });
         let counted = notes.filter(|(note, _)| Position::of(&note.step).is_some_and(|it| position.counts(&it)));
-        // Several watches may show one change.
+        // Several watches may deliver the same change, so count events by revision.
         let id = |note: &Note| note.step.objects.first().filter(|_| is_event).map(|object| object.revision);
         counted.zip(0..).map(|((note, _), number)| id(note).unwrap_or(number)).collect::<BTreeSet<u64>>().len()
     };
@@ -203,14 +207,14 @@ fn numbered(position: &Position, traces: &[Trace], place: usize) -> Vec<Position
     numbers.into_iter().map(|number| Position { number: Some(number), ..position.clone() }).collect()
 }
 
-/// Returns the revisions of those changes by users in a scene whose objects they change again in the next.
+/// Returns the revisions of the user changes in a phase whose objects the next step changes again.
 fn overwritten(trace: &Trace, place: usize) -> BTreeSet<u64> {
     let by_users = |place: usize| {
         let changes = trace.scenes.get(place).into_iter().flat_map(|scene| trace.changes_of(scene));
         changes.filter(|change| change.user == USERS)
     };
     let again: BTreeSet<_> = by_users(place.saturating_add(1)).map(|change| &change.key).collect();
-    // An object that waits for a finalizer cannot be created again before the program has seen that.
+    // An object that waits for a finalizer cannot be recreated before the controller has seen its deletion.
     let changed = by_users(place).filter(|it| again.contains(&it.key) && it.meta("deletionTimestamp").is_empty());
     changed.map(|change| change.revision).collect()
 }
@@ -229,7 +233,7 @@ impl FromStr for Plan {
     fn from_str(text: &str) -> Result<Self, String> {
         let wrong = || {
             let words = WORDS.map(|(word, _)| word).join(", ");
-            format!("write a plan like \"1 crash-after POST pods #2\": a step, one of {words}, and its moment")
+            format!("expected a plan like \"1 crash-after POST pods #2\": a step, a fault ({words}) and a fault point")
         };
         let mut words = text.trim().splitn(3, ' ');
         let scene = words.next().and_then(|number| number.parse().ok()).ok_or_else(wrong)?;
@@ -246,7 +250,7 @@ mod tests {
 
     use super::*;
 
-    /// A program that creates so many pods, sees the first, and deletes it.
+    /// Returns a trace of a controller that creates `pods` pods, sees the first one, and deletes it.
     fn run(pods: usize, random: &str) -> Trace {
         let pod = json!({"kind": "Pod", "metadata": {"name": format!("web-{random}"), "generateName": "web-"}});
         let mut trace = Trace::started();

@@ -1,4 +1,6 @@
-//! The lives of the explored program: it is started, killed, and started again as a kubelet would. And its log.
+//! Starts, kills and restarts the controller under test, as a kubelet would, and reads its log.
+//!
+//! Each start creates a new numbered instance of the controller.
 
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
@@ -10,42 +12,42 @@ use squall_cluster::{ClientCommand, ClientProcess, Cluster, Guest, MemberName, R
 use super::subject::Subject;
 use super::trace::LIFE;
 
-/// Squall's own controllers.
+/// The member that runs Squall's built-in controllers.
 const OWN: MemberName = MemberName { role: Role::ControllerManager, index: 0 };
-/// The pause before a program that has ended by itself starts again, for each time that it has.
+/// The restart delay after the controller exits on its own, multiplied by the number of exits.
 const BACK_OFF: Duration = Duration::from_millis(200);
-/// So many bytes of a log are read, and so many of their lines shown, on each side of a fault.
+/// The maximum number of log bytes read, and of lines shown, on each side of a fault.
 const BYTES: u64 = 4_096;
 const LINES: usize = 8;
-/// So many letters of a line are shown.
+/// The maximum number of characters shown of a log line.
 const WIDTH: usize = 300;
 
-/// The program in a run.
+/// The controller under test during one run.
 pub struct Program<'a> {
     subject: &'a Subject,
-    /// Its processes, the latest last. Dropping one kills it.
+    /// The processes, newest last. Dropping a process kills it.
     processes: Vec<ClientProcess>,
-    /// The log of each life.
+    /// The log file of each instance.
     logs: Vec<PathBuf>,
-    /// How often it has ended by itself, and when it starts again.
+    /// The number of times that the controller has exited on its own.
     exits: u32,
     due: Option<Instant>,
-    /// The life and the length of its log at the fault.
+    /// The instance number and the length of its log when the fault took effect.
     mark: Option<(usize, u64)>,
 }
 
 impl<'a> Program<'a> {
-    /// A program that has not been started.
+    /// Creates a controller that has not been started.
     pub const fn new(subject: &'a Subject) -> Self {
         Self { subject, processes: Vec::new(), logs: Vec::new(), exits: 0, due: None, mark: None }
     }
 
-    /// The number of its latest life, from 0 on.
+    /// Returns the number of the newest instance, counting from 0.
     pub fn life(&self) -> usize {
         self.logs.len().saturating_sub(1)
     }
 
-    /// Starts a process of it, beside any that runs.
+    /// Starts a new instance without stopping those that are running.
     pub fn start(&mut self, cluster: &mut Cluster) -> anyhow::Result<()> {
         let Some((program, words)) = self.subject.run.split_first() else {
             self.logs = vec![cluster.log(OWN)];
@@ -68,42 +70,42 @@ impl<'a> Program<'a> {
         Ok(())
     }
 
-    /// Kills all its processes.
+    /// Kills all instances.
     pub fn kill(&mut self, cluster: &mut Cluster) -> anyhow::Result<()> {
         self.processes.clear();
         if self.subject.run.is_empty() { cluster.kill(OWN) } else { Ok(()) }
     }
 
-    /// Returns how its latest process has ended by itself, once.
+    /// Describes the exit if the newest instance has exited on its own. Each exit is reported once.
     pub fn exit(&mut self) -> anyhow::Result<Option<String>> {
         let Some(process) = self.processes.last_mut().filter(|_| self.due.is_none()) else { return Ok(None) };
         let Some(code) = process.ended()? else { return Ok(None) };
         self.exits = self.exits.saturating_add(1);
         self.due = Instant::now().checked_add(BACK_OFF.saturating_mul(self.exits));
-        Ok(Some(if code == -1 { "was killed by a signal".to_owned() } else { format!("exited with {code}") }))
+        Ok(Some(if code == -1 { "was killed by a signal".to_owned() } else { format!("exited with code {code}") }))
     }
 
-    /// Says that it has ended though nothing was done to it.
+    /// Returns the error message for a controller that exited without any fault.
     pub fn failure(&mut self, how: &str) -> String {
         let log: String = self.log().iter().map(|line| format!("\n  {line}")).collect();
         let whole = self.processes.last().and_then(|process| process.tail(BYTES * 16).ok()).unwrap_or_default();
         let is_taken = whole.to_lowercase().contains("address already in use");
-        let hint = if is_taken { "\nSeveral of it run at once: turn its ports off, or use --clusters 1" } else { "" };
-        format!("{} {how}; its log ends:{log}{hint}", self.subject.name())
+        let hint = if is_taken { "\nhint: several instances run at once; disable the controller's listening ports or use --clusters 1" } else { "" };
+        format!("{} {how}; last log lines:{log}{hint}", self.subject.name())
     }
 
-    /// Whether it has ended by itself, and is to start again now.
+    /// Returns whether the controller has exited and its restart delay has elapsed.
     pub fn is_due(&self) -> bool {
         self.due.is_some_and(|due| Instant::now() >= due)
     }
 
-    /// Notes that the fault has struck.
+    /// Records the log position at which the fault took effect.
     pub fn mark(&mut self) {
         let length = self.logs.last().and_then(|log| log.metadata().ok()).map_or(0, |log| log.len());
         self.mark.get_or_insert((self.life(), length));
     }
 
-    /// Returns its log around the fault; without one, its end.
+    /// Returns the log lines around the fault, or the end of the log if there was no fault.
     pub fn log(&mut self) -> Vec<String> {
         let has_fault = self.mark.is_some();
         self.mark();
@@ -111,13 +113,13 @@ impl<'a> Program<'a> {
         let Some((first, later)) = self.logs.get(life..).and_then(<[PathBuf]>::split_first) else { return Vec::new() };
         let mut before = lines(first, offset.saturating_sub(BYTES), offset.min(BYTES));
         before.drain(..before.len().saturating_sub(LINES));
-        let again = |log: &PathBuf| ["--- it starts again ---".to_owned()].into_iter().chain(lines(log, 0, BYTES));
+        let again = |log: &PathBuf| ["--- controller restarted ---".to_owned()].into_iter().chain(lines(log, 0, BYTES));
         let after = lines(first, offset, BYTES).into_iter().chain(later.iter().flat_map(again)).take(LINES);
-        before.into_iter().chain(has_fault.then(|| "--- the fault ---".to_owned())).chain(after).collect()
+        before.into_iter().chain(has_fault.then(|| "--- fault injected ---".to_owned())).chain(after).collect()
     }
 }
 
-/// Returns the lines of a piece of a log; none if it cannot be read.
+/// Returns the lines in a byte range of a log, or no lines if the log cannot be read.
 fn lines(log: &Path, offset: u64, bytes: u64) -> Vec<String> {
     let mut piece = Vec::new();
     let read = File::open(log).and_then(|mut file| {

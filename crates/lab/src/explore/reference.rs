@@ -1,4 +1,4 @@
-//! Sums up the runs without faults, so that a run with one can be judged.
+//! Summarizes the baseline runs, which have no faults, so that runs with a fault can be compared with them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -11,24 +11,24 @@ use super::subject::Subject;
 use super::trace::{self, Trace};
 use crate::tap::Note;
 
-/// How a program behaves when nothing breaks.
+/// The behavior of a controller without faults.
 pub struct Reference {
-    /// How each scene ends.
+    /// The expected state at the end of each phase.
     pub likeness: Likeness,
-    /// The plans to try.
+    /// The fault plans to run.
     pub plans: Vec<Plan>,
-    /// The most children that it has for each purpose at once.
+    /// The peak number of concurrent child objects in each group.
     pub peaks: BTreeMap<String, usize>,
-    /// The most objects that it deletes.
+    /// The maximum number of deletions of each object.
     pub deletions: Deletions,
-    /// The kinds that it watches when it has started.
+    /// The resources that the controller watches after startup.
     pub watched: BTreeSet<String>,
-    /// The runs themselves.
+    /// The traces of the baseline runs.
     pub traces: Vec<Trace>,
 }
 
 impl Reference {
-    /// Learns from runs without faults.
+    /// Builds the baseline from runs without faults.
     pub fn of(traces: Vec<Trace>, subject: &Subject) -> Self {
         let likeness = Likeness::of(&traces, &subject.ignore);
         let peaks = traces.iter().flat_map(|trace| rules::peaks(trace, &likeness));
@@ -39,14 +39,14 @@ impl Reference {
         Self { plans: plan::all(&traces, &likeness), likeness, peaks, deletions, watched, traces }
     }
 
-    /// Judges the way that a run has taken by the ways of these.
+    /// Checks the intermediate behavior of a run against the baseline: duplicate children and unexpected deletions.
     pub fn judge(&self, trace: &Trace) -> Option<Breach> {
         let doubled = rules::second_child(rules::peaks(trace, &self.likeness), &self.peaks);
         doubled.or_else(|| rules::destroys(rules::deletions(trace, &self.likeness), &self.deletions))
     }
 }
 
-/// Returns the greatest number for each key.
+/// Returns the maximum for each key.
 fn greatest<K: Ord>(numbers: impl Iterator<Item = (K, usize)>) -> BTreeMap<K, usize> {
     let mut all = BTreeMap::new();
     for (key, number) in numbers {
@@ -56,7 +56,7 @@ fn greatest<K: Ord>(numbers: impl Iterator<Item = (K, usize)>) -> BTreeMap<K, us
     all
 }
 
-/// Returns the kinds for which watches were opened.
+/// Returns the resources for which watches were opened.
 pub fn watched(notes: &[Note]) -> BTreeSet<String> {
     trace::at(notes, Stage::Done)
         .filter(|(_, call)| call.verb == "watch")

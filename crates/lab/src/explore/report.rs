@@ -1,4 +1,5 @@
-//! The result of an exploration: for a terminal, as JUnit XML, and as JSON, of which several make one.
+//! The result of an exploration, formatted as text, JUnit XML or JSON. The JSON reports of several shards can be
+//! merged.
 
 use std::fmt::Write as _;
 
@@ -7,75 +8,75 @@ use serde::{Deserialize, Serialize};
 
 use crate::report::junit;
 
-/// So many plans of a list are named.
+/// The maximum number of items that are printed from a list.
 const NAMED: usize = 5;
 
 /// The result of an exploration.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Report {
-    /// The program with its arguments.
+    /// The controller's command line.
     pub program: String,
-    /// The broken rules.
+    /// The rule violations.
     pub findings: Vec<Finding>,
-    /// The plans that were played.
+    /// The plans that were run.
     pub tried: Vec<Tried>,
-    /// The number of those for which the budget was too small.
+    /// The number of plans that did not fit in the budget.
     pub untried: usize,
-    /// Whether the program gave no occasion for any plan.
+    /// Whether the baseline runs had no fault points.
     pub unplanned: bool,
     /// The fields that differ even between runs without faults.
     pub not_compared: Vec<String>,
-    /// How long it took.
+    /// The duration in seconds.
     pub seconds: f64,
 }
 
-/// A rule that is broken about one thing.
+/// A violation of one rule, for one object or request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Finding {
     /// The rule's name.
     pub rule: String,
-    /// The thing.
+    /// The object or request concerned.
     pub about: String,
-    /// Describes the breach.
+    /// A description of the violation.
     pub text: String,
-    /// The fault that shows it.
+    /// The fault that triggers the violation.
     pub when: String,
-    /// The other plans that show it.
+    /// The other plans that trigger the same violation.
     pub also: Vec<String>,
-    /// The program's log around the fault.
+    /// The controller's log around the fault.
     pub log: Vec<String>,
-    /// The command that shows it again.
+    /// The command that reproduces the violation.
     pub repeat: String,
 }
 
-/// A plan that was played.
+/// The result of running one plan.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Tried {
     /// The plan.
     pub plan: String,
-    /// How it went.
+    /// The outcome.
     pub outcome: Outcome,
-    /// Why it did not pass.
+    /// The reason why the plan did not pass.
     pub text: String,
-    /// How long it took.
+    /// The duration in seconds.
     pub seconds: f64,
 }
 
-/// How a plan went.
+/// The outcome of a plan.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// The fault struck, and no rule was broken.
+    /// The fault took effect, and no rule was violated.
     Pass,
-    /// A rule was broken.
+    /// A rule was violated.
     Fail,
-    /// The fault never struck, which says nothing of the program.
+    /// The fault never took effect, so the run proves nothing about the controller.
     Missed,
 }
 
 impl Report {
-    /// Adds the report of another shard.
+    /// Merges the report of another shard into this report.
     pub fn merge(&mut self, other: Self) {
         for finding in other.findings {
             match self.findings.iter_mut().find(|it| (&it.rule, &it.about) == (&finding.rule, &finding.about)) {
@@ -95,13 +96,13 @@ impl Report {
         self.tried.iter().filter(|tried| tried.outcome == outcome).collect()
     }
 
-    /// Whether it says nothing of the program: no fault has struck, and nothing was found.
+    /// Returns whether the report proves nothing: no plan passed and there are no findings.
     #[must_use]
     pub fn is_inconclusive(&self) -> bool {
         self.findings.is_empty() && self.with(Outcome::Pass).is_empty()
     }
 
-    /// Formats it for a terminal.
+    /// Formats the report for a terminal.
     #[must_use]
     pub fn text(&self) -> String {
         let mut lines: Vec<String> =
@@ -113,25 +114,25 @@ impl Report {
         lines.extend(some(self.not_compared.iter().cloned()).map(|it| format!("NOT COMPARED  {it}")));
         let mut counts = vec![format!("{} of {} plans pass", passed.len(), self.tried.len())];
         for (count, words) in
-            [(failed.len(), "fail"), (missed.len(), "missed their moments"), (self.untried, "more were not played")]
+            [(failed.len(), "fail"), (missed.len(), "missed their fault points"), (self.untried, "more were not run")]
         {
             counts.extend((count > 0).then(|| format!("{count} {words}")));
         }
         let counts = format!("{} ({:.0} s)", counts.join(", "), self.seconds);
         lines.push(match self.findings.len() {
             0 if self.unplanned => {
-                format!("INCONCLUSIVE: no plan, since {} wrote nothing; name objects for it with -f", self.program)
+                format!("INCONCLUSIVE: no fault plans because {} made no writes; pass objects for it to reconcile with -f", self.program)
             }
             0 if passed.is_empty() => format!("INCONCLUSIVE: {counts}"),
             0 => format!("PASS: {counts}"),
-            1 if self.tried.is_empty() => "FAIL: no plan was played".to_owned(),
+            1 if self.tried.is_empty() => "FAIL: no plan was run".to_owned(),
             1 => format!("FAIL: 1 finding; {counts}"),
             findings => format!("FAIL: {findings} findings; {counts}"),
         });
         lines.join("\n") + "\n"
     }
 
-    /// Formats it as JUnit XML: a case for each finding and each plan.
+    /// Formats the report as JUnit XML, with one test case for each finding and each plan.
     #[must_use]
     pub fn junit(&self) -> String {
         let case = |name: &str, seconds: f64, status| {
@@ -175,7 +176,7 @@ impl Finding {
     }
 }
 
-/// Returns the first few lines, and how many more there are.
+/// Returns the first [`MAX_LISTED`] lines, followed by the number of omitted lines.
 fn some(lines: impl ExactSizeIterator<Item = String>) -> impl Iterator<Item = String> {
     let more = lines.len().checked_sub(NAMED).filter(|more| *more > 0);
     lines.take(NAMED).chain(more.map(|more| format!("and {more} more")))
@@ -204,7 +205,7 @@ mod tests {
             report.merge(shard(plan, outcome));
         }
         let expected = "FAIL  same-end: a <b>\n  when    then\n  log     hello\n  repeat  again\n\nMISSED  1 rewind: why\n\
-                        FAIL: 1 finding; 1 of 4 plans pass, 2 fail, 1 missed their moments (0 s)\n";
+                        FAIL: 1 finding; 1 of 4 plans pass, 2 fail, 1 missed their fault points (0 s)\n";
         assert_eq!(report.text(), expected);
         let xml = report.junit();
         assert!(xml.contains(r#"tests="5" skipped="1" errors="0" failures="3""#), "{xml}");

@@ -1,4 +1,5 @@
-//! The rules for anybody's controller, by the journal and by what the program was shown. Pure.
+//! Rules that apply to any controller. They are checked against the journal and the responses and events that the
+//! controller received. Does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
@@ -13,118 +14,120 @@ use super::trace::{self, Trace, USERS};
 use crate::objects::{Change, State};
 use crate::tap::{Note, Position, is_bookkeeping, is_write};
 
-/// More requests than this in a second are a loop, if nothing changes.
+/// A controller that exceeds this request rate while nothing changes is in a hot loop.
 const HOT: f64 = 10.0;
-/// More changes of one object than this in one scene are a loop.
+/// A controller that changes one object more often than this in one phase is in a loop.
 const CHANGES: usize = 100;
-/// The most steps of requests in a run.
+/// The maximum number of tap entries in a run.
 const MOST: usize = 50_000;
-/// So many refusals of one write are a loop.
+/// A controller whose write is rejected this many times is in a loop.
 const AGAIN: usize = 5;
-/// The time that a program has to take in what it is shown.
+/// The time that a controller is allowed for processing an event.
 const GRACE: Duration = Duration::from_secs(1);
-/// So many differences are told.
+/// The maximum number of differences or names in a message.
 const TOLD: usize = 3;
 
-/// A broken rule.
+/// A violation of a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Breach {
     /// The rule's name.
     pub rule: String,
-    /// Names the object or the request, alike in each run. Breaches that share this and their rule are one finding.
+    /// The object or request concerned, named the same in every run. Violations with the same rule and `about` form one
+    /// finding.
     pub about: String,
-    /// Describes the breach.
+    /// A description of the violation.
     pub text: String,
 }
 
 impl Breach {
-    /// A breach of a rule.
     pub fn of(rule: &str, about: &str, text: String) -> Self {
         Self { rule: rule.to_owned(), about: about.to_owned(), text }
     }
 }
 
-/// `same-end`: a scene ends as it does without faults.
+/// Rule `same-end`: a phase ends in the same state as in the baseline.
 pub fn same_end(differences: &[Difference], waited: Duration) -> Option<Breach> {
     let mut texts: Vec<String> = differences.iter().take(TOLD).map(Difference::to_string).collect();
     texts.extend(differences.len().checked_sub(TOLD).filter(|more| *more > 0).map(|more| format!("{more} more")));
     Some(Breach::of(
         "same-end",
         &differences.first()?.who,
-        format!("{} (still after {waited:?} of rest)", texts.join("; ")),
+        format!("{} (still different after {waited:?} without changes)", texts.join("; ")),
     ))
 }
 
-/// `rights`: no request is refused for rights that the program lacks.
+/// Rule `rights`: no request is rejected for missing RBAC permissions.
 pub fn rights(notes: &[Note]) -> Option<Breach> {
     let refused =
         notes.iter().map(|note| &note.step).filter(|step| step.code == 403 && step.message.contains(" cannot "));
     let refused: BTreeSet<&str> = refused.filter_map(|step| Some(step.message.split_once(" cannot ")?.1)).collect();
-    let text = refused.iter().map(|what| format!("it may not {what}")).collect::<Vec<_>>().join("; ");
+    let text = refused.iter().map(|what| format!("the controller is not allowed to {what}")).collect::<Vec<_>>().join("; ");
     Some(Breach::of("rights", refused.first()?, text))
 }
 
-/// `rests`: the program does not ask again and again while nothing changes. It is judged by the time before `now`.
+/// Rule `rests`: the controller does not keep sending requests while nothing changes. Checks the period `time` before
+/// `now`.
 fn hot_loop(notes: &[Note], now: Instant, time: Duration) -> Option<Breach> {
     let latest = trace::at(notes, Stage::Asked).rev().take_while(|(note, _)| now.duration_since(note.at) <= time);
     let latest: Vec<Position> = latest.filter_map(|(note, _)| Position::of(&note.step)).collect();
     let rate = f64::from(u32::try_from(latest.len()).unwrap_or(u32::MAX)) / time.as_secs_f64();
     let (request, _) = most(latest.iter().map(Position::to_string)).filter(|_| rate > HOT)?;
-    let text = format!("it never rests: {rate:.0} requests a second though nothing changes, most of them {request}");
+    let text = format!("the controller never settles: {rate:.0} requests per second while nothing changes, mostly {request}");
     Some(Breach::of("rests", &request, text))
 }
 
-/// `rests`: the program does not repeat a write that is refused every time. It is judged by the time before `now`.
+/// Rule `rests`: the controller does not keep retrying a rejected write. Checks the period `time` before `now`.
 pub fn refused_again(notes: &[Note], now: Instant, time: Duration) -> Option<Breach> {
     let latest = trace::at(notes, Stage::Done).rev().take_while(|(note, _)| now.duration_since(note.at) <= time);
     let refused = latest.filter(|(note, call)| is_write(call) && note.step.code >= 400).map(|(note, _)| &note.step);
     let refused = refused.filter_map(|step| Some((Position::of(step)?, step.code, &step.message)));
     let ((write, code, message), count) = most(refused).filter(|(_, count)| *count >= AGAIN)?;
-    let text = format!("it never rests: {write} was refused {count} times in a row with {code}: {message}");
+    let text = format!("the controller never settles: {write} was rejected {count} times in a row with {code}: {message}");
     Some(Breach::of("rests", &format!("{} {} {code}", write.method, write.resource), text))
 }
 
-/// `rests`: while nothing changes, the program is in neither sort of loop. `quiet` is the time that counts as rest.
+/// Rule `rests`: checks for both [`repeated_rejection`] and [`hot_loop`] while nothing changes.
 pub fn looping(notes: &[Note], now: Instant, quiet: Duration) -> Option<Breach> {
     refused_again(notes, now, quiet).or_else(|| hot_loop(notes, now, quiet / 2))
 }
 
-/// `rests`: the program does not change one thing again and again, nor do more than a run can hold.
+/// Rule `rests`: the controller does not keep changing one object, and stays within the size limits of a run.
 pub fn endless(trace: &Trace, changes: &[Change]) -> Option<Breach> {
     if trace.notes.len() > MOST || changes.len() > MOST / 10 {
         let (requests, changes) = (trace::at(&trace.notes, Stage::Asked).count(), trace.latest_changes().len());
         return Some(Breach::of(
             "rests",
             "",
-            format!("it never rests: {requests} requests, and {changes} changes in one step"),
+            format!("the controller never settles: {requests} requests and {changes} changes in one step"),
         ));
     }
     let (key, count) = most(changes.iter().filter(|change| change.user == trace.user).map(|change| &change.key))?;
-    (count > CHANGES).then(|| Breach::of("rests", key, format!("it never rests: it has changed {key} {count} times")))
+    (count > CHANGES).then(|| Breach::of("rests", key, format!("the controller never settles: it changed {key} {count} times")))
 }
 
-/// `rests`: these changes of a scene have an end.
+/// Rule `rests`: returns the violation for a phase whose objects were still changing after `waited`.
 pub fn restless(changes: &[Change], waited: Duration) -> Option<Breach> {
     let ((key, user), _) = most(changes.iter().rev().take(AGAIN * 2).map(|change| (&change.key, &change.user)))?;
-    Some(Breach::of("rests", key, format!("it never rests: {user} still changes {key} after {waited:?}")))
+    Some(Breach::of("rests", key, format!("the cluster never settles: {user} is still changing {key} after {waited:?}")))
 }
 
-/// Returns the most frequent item, and how often it comes.
+/// Returns the most frequent item and its count.
 fn most<T: Ord>(items: impl Iterator<Item = T>) -> Option<(T, usize)> {
     let mut counts: BTreeMap<T, usize> = BTreeMap::new();
     items.for_each(|item| *counts.entry(item).or_default() += 1);
     counts.into_iter().max_by_key(|(_, count)| *count)
 }
 
-/// The most children for one purpose at once.
+/// The peak number of concurrent children in one group.
 #[derive(Debug, Default)]
 pub struct Peak {
-    /// Their number.
+    /// The number of children.
     pub children: usize,
     names: Vec<String>,
 }
 
-/// Returns the peak for each purpose: children of one owner whose names are generated alike, with the same labels.
+/// Returns the peak of each group. A group consists of the children with the same owner, generated name prefix and
+/// labels.
 pub fn peaks(trace: &Trace, likeness: &Likeness) -> BTreeMap<String, Peak> {
     let aliases = likeness.aliases(&trace.changes);
     let mut purposes: HashMap<&str, (String, String)> = HashMap::new();
@@ -133,7 +136,7 @@ pub fn peaks(trace: &Trace, likeness: &Likeness) -> BTreeMap<String, Peak> {
     for change in trace.changes.iter().filter(|change| !likeness.ignores(change)) {
         let (who, meta) = (aliases.who(change), &change.object["metadata"]);
         if change.is_new && change.user == trace.user && who.contains('*') {
-            // The pods of a DaemonSet differ by their nodes alone.
+            // The pods of a DaemonSet differ only in their node affinity.
             let rest = format!("{} {} {}", meta["ownerReferences"], meta["labels"], change.object["spec"]["affinity"]);
             purposes.insert(&change.key, (who, rest));
         }
@@ -152,18 +155,19 @@ pub fn peaks(trace: &Trace, likeness: &Likeness) -> BTreeMap<String, Peak> {
     peaks
 }
 
-/// `second-child`: where the program has one child for a purpose without faults, it never has two.
+/// Rule `second-child`: a group that has one child in the baseline never has two at once.
 pub fn second_child(peaks: BTreeMap<String, Peak>, usual: &BTreeMap<String, usize>) -> Option<Breach> {
     let (who, peak) = peaks.into_iter().find(|(who, peak)| peak.children > 1 && usual.get(who) == Some(&1))?;
     let text =
-        format!("{} of {who} at once, where there is one without faults: {}", peak.children, peak.names.join(", "));
+        format!("{} of {who} exist at once, expected 1: {}", peak.children, peak.names.join(", "));
     Some(Breach::of("second-child", &who, text))
 }
 
-/// The number of objects of each name that the program has deleted, up to the end of each scene.
+/// The cumulative number of objects that the controller has deleted, by phase and object name.
 pub type Deletions = BTreeMap<(usize, String), usize>;
 
-/// Counts the deletions of a run. A generated name is a spare one, and a run without a rest takes another way.
+/// Counts the deletions in a run. Skips objects with generated names, which are replaceable. Stops at the first phase
+/// that did not settle, because the run diverges from the baseline there.
 pub fn deletions(trace: &Trace, likeness: &Likeness) -> Deletions {
     let aliases = likeness.aliases(&trace.changes);
     let (mut uids, mut counts) = (BTreeMap::<String, BTreeSet<&str>>::new(), Deletions::new());
@@ -181,13 +185,13 @@ pub fn deletions(trace: &Trace, likeness: &Likeness) -> Deletions {
     counts
 }
 
-/// `destroys`: the program deletes nothing that it keeps without faults, even if it creates that again.
+/// Rule `destroys`: the controller deletes nothing that it keeps in the baseline, even if it recreates the object.
 pub fn destroys(deletions: Deletions, usual: &Deletions) -> Option<Breach> {
     let ((_, who), _) = deletions.into_iter().find(|(key, count)| *count > usual.get(key).copied().unwrap_or(0))?;
-    Some(Breach::of("destroys", &who, format!("it has deleted {who}, which it keeps without faults")))
+    Some(Breach::of("destroys", &who, format!("the controller deleted {who}, which it keeps in the runs without faults")))
 }
 
-/// `lease`: a process whose Lease another has taken writes nothing more.
+/// Rule `lease`: an instance stops writing once another instance has acquired its Lease.
 pub fn lease(notes: &[Note]) -> Option<Breach> {
     let mut holders: HashMap<(&str, &str), &str> = HashMap::new();
     let mut lost: HashMap<&str, (&str, Instant)> = HashMap::new();
@@ -200,21 +204,21 @@ pub fn lease(notes: &[Note]) -> Option<Breach> {
     }
     trace::writes(notes).find_map(|(note, call)| {
         let (lease, _) = lost.get(trace::life(call)).filter(|(_, since)| note.at >= *since)?;
-        let text = format!("{} by a process whose Lease {lease} another had taken", Position::of(&note.step)?);
+        let text = format!("{} was sent after another instance had acquired the Lease {lease}", Position::of(&note.step)?);
         Some(Breach::of("lease", lease, text))
     })
 }
 
-/// The objects that one life of the program has been shown.
+/// The objects that one instance of the controller has observed.
 #[derive(Default)]
 struct Shown<'a> {
-    /// The uids of the objects of each name.
+    /// The observed UIDs, by resource, namespace and name.
     uids: HashMap<(&'a str, &'a str, &'a str), BTreeSet<&'a str>>,
-    /// When it was shown that the object of a uid is gone.
+    /// When the deletion of each UID was observed.
     gone: HashMap<&'a str, Instant>,
 }
 
-/// `shown`: no write contradicts what the process had been shown.
+/// Rule `shown`: no write contradicts what the instance had observed.
 pub fn shown(notes: &[Note]) -> Option<Breach> {
     let mut lives: HashMap<&str, Shown<'_>> = HashMap::new();
     for note in notes {
@@ -228,7 +232,7 @@ pub fn shown(notes: &[Note]) -> Option<Breach> {
         }
         for object in note.step.objects.iter().filter(|_| note.verdict.is_none() || call.verb == "create") {
             shown.uids.entry((&call.plural, &object.namespace, &object.name)).or_default().insert(&object.uid);
-            // A watch with a selector shows as deleted what only fits it no more.
+            // A watch with a selector also reports an object as deleted when the object stops matching.
             if object.gone && call.labels.is_empty() && call.fields.is_empty() {
                 shown.gone.entry(&object.uid).or_insert(note.at);
             }
@@ -248,33 +252,33 @@ impl Shown<'_> {
                     gone.is_some_and(|since| note.at.duration_since(*since) > GRACE)
                 };
                 let owner = created["metadata"]["ownerReferences"].as_array()?.iter().find(is_long_gone)?;
-                Some(format!("{request} for {}, whose deletion it had been shown", owner["name"].as_str()?))
+                Some(format!("{request} was sent for the owner {} after the controller had seen its deletion", owner["name"].as_str()?))
             }
             "delete" => {
                 let known = self.uids.get(&(&call.plural, &object.namespace, &object.name))?;
-                let text = format!("{request} deleted another object of this name than the one that it had been shown");
-                (!known.contains(object.uid.as_str())).then_some(format!("{text}; give the uid as a precondition"))
+                let text = format!("{request} deleted an object with a UID that the controller had never seen");
+                (!known.contains(object.uid.as_str())).then_some(format!("{text}; set a UID precondition on the delete"))
             }
             _ => None,
         }
     }
 }
 
-/// `left-over`: when users have deleted their objects, these are gone, and so is all that the program made for them.
+/// Rule `left-over`: after users delete their objects, these objects and everything created for them are removed.
 pub fn left_over(trace: &Trace, likeness: &Likeness) -> Option<Breach> {
     let (state, aliases) = (trace.scenes.last()?.rest.as_ref()?, likeness.aliases(&trace.changes));
     let made = trace.after_start().iter().filter(|it| it.is_new && [USERS, &trace.user].contains(&it.user.as_str()));
     let mut left = made.filter(|made| !likeness.ignores(made) && !STAYING.contains(&made.kind.info().kind));
     let left = left.find_map(|made| state.get(&made.key))?;
     let why = match &left.object["metadata"]["finalizers"] {
-        held if !left.meta("deletionTimestamp").is_empty() => format!("it waits for the finalizers {held}"),
-        _ => "give it an owner, or name its kind under `ignore`".to_owned(),
+        held if !left.meta("deletionTimestamp").is_empty() => format!("it is blocked by the finalizers {held}"),
+        _ => "set an owner reference, or list its kind under `ignore`".to_owned(),
     };
     let who = aliases.who(left);
-    Some(Breach::of("left-over", &who, format!("{who} is left when users have deleted their objects: {why}")))
+    Some(Breach::of("left-over", &who, format!("{who} remains after the user's objects were deleted: {why}")))
 }
 
-/// The user's own rules, from the first step on.
+/// Checks the user-defined CEL rules, starting at the first step.
 pub fn own(trace: &Trace, subject: &Subject) -> Option<Breach> {
     let start = trace.scenes.first().filter(|_| !subject.rules.is_empty())?.changes.end;
     let rests: BTreeSet<usize> = trace.scenes.iter().filter(|it| it.rest.is_some()).map(|it| it.changes.end).collect();
@@ -306,7 +310,7 @@ pub fn own(trace: &Trace, subject: &Subject) -> Option<Breach> {
                     Ok(false) => "is false".to_owned(),
                     Err(problem) => format!("cannot be evaluated ({problem})"),
                 };
-                let text = format!("{expression} {how} at revision {revision}, a change of {} by {user}", change.key);
+                let text = format!("{expression} {how} at revision {revision}, after a change to {} by {user}", change.key);
                 return Some(Breach::of(name, "", text));
             }
         }
@@ -413,7 +417,7 @@ mod tests {
         assert_eq!(rule(left_over(&trace, &Likeness::default())), "left-over");
         for (text, expected) in [
             ("always: size(objects) == 2", "mine"),
-            ("atRest: size(objects) == 2", ""),
+            ("whenSettled: size(objects) == 2", ""),
             ("atRest: 'history.all(change, change.user == \"admin\")'", "mine"),
             ("always: oldObject == null && object.kind == 'Pod'", ""),
             ("always: object.spec.size == 1", "mine"),

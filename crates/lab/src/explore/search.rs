@@ -1,4 +1,4 @@
-//! The exploration: learns from runs without faults, plays the plans side by side, and shrinks those that fail.
+//! Drives an exploration: records the baseline runs, runs the fault plans in parallel, and shrinks the plans that fail.
 
 use std::collections::BTreeMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -22,56 +22,56 @@ use super::trace::{self, Trace};
 use crate::scenario::words;
 use crate::tap::Position;
 
-/// So many runs without faults show what differs between any two.
+/// The number of baseline runs. Comparing them shows which fields differ between any two runs.
 const REFERENCES: usize = 3;
-/// So often is a plan played whose moment does not come.
+/// The maximum number of attempts for a plan whose fault point is not reached.
 const ATTEMPTS: usize = 3;
-/// So many findings are shrunk, each by so many steps at most.
+/// The maximum number of findings to shrink, and of steps to try dropping from each.
 const SHRUNK: usize = 5;
 const DROPPED: usize = 6;
 
-/// Hears what happens.
+/// Called when an exploration makes progress.
 pub type Hearer = fn(News<'_>);
 
-/// How to explore.
+/// The options of an exploration.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// The number of clusters side by side.
+    /// The number of clusters that run in parallel.
     pub lanes: usize,
-    /// The folder for the clusters.
+    /// The parent directory of the clusters.
     pub folder: PathBuf,
-    /// The plans to play; none for all.
+    /// The plans to run. If empty, all plans are run.
     pub plans: Vec<Plan>,
-    /// How often each is played.
+    /// The number of times to run each plan.
     pub repeats: usize,
-    /// This machine's part of them.
+    /// The shard of the plans that this machine runs.
     pub shard: Option<Shard>,
-    /// The most plans.
+    /// The maximum number of plans to run.
     pub most: Option<usize>,
-    /// No plan begins after this time.
+    /// The time budget. No plan starts after it has elapsed.
     pub time: Option<Duration>,
-    /// Ends it early, with what has been found.
+    /// Stops the exploration early. The findings so far are still reported.
     pub enough: CancellationToken,
-    /// The words of the command that explores the same subject, before and after the place for more flags.
+    /// The command line that explores the same project, split at the point where further flags can be inserted.
     pub command: (Vec<String>, Vec<String>),
 }
 
-/// One of several equal parts of the plans: `2/4`.
+/// One of several equal parts of the plans, such as `2/4`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard(u64, u64);
 
-/// Something to tell meanwhile.
+/// A progress event of an exploration.
 #[derive(Debug)]
 pub enum News<'a> {
-    /// Without faults the program makes so many writes, and so many plans will be played.
+    /// The baseline is recorded. Holds the number of writes in a baseline run and the number of plans to run.
     Learned(usize, usize),
-    /// A plan has been played: this is its number, of so many.
+    /// A plan has finished. Holds its result, its number and the total number of plans.
     Tried(&'a Tried, usize, usize),
-    /// So many findings are shrunk.
+    /// Shrinking has started. Holds the number of findings to shrink.
     Shrinking(usize),
 }
 
-/// A run that has broken a rule.
+/// A run that violated a rule.
 struct Failed {
     plan: Option<Plan>,
     scene: usize,
@@ -79,10 +79,10 @@ struct Failed {
     log: Vec<String>,
 }
 
-/// Explores a subject.
+/// Explores a project.
 ///
 /// # Errors
-/// If it cannot be played even without faults.
+/// Returns an error if the project cannot run even without faults.
 pub fn explore<'a>(
     subject: &'a Subject,
     options: &'a Options,
@@ -91,13 +91,14 @@ pub fn explore<'a>(
     Box::pin(search(subject, options, news))
 }
 
-/// Returns a file for a subject, with what the program does in each scene and the plans for that.
+/// Returns an `explore.yaml` for `project`, with comments that list the controller's writes in each phase and the
+/// number of plans.
 pub fn describe<'a>(subject: &'a Subject, options: &'a Options) -> LocalBoxFuture<'a, anyhow::Result<String>> {
     Box::pin(async move {
         let reference = learn(subject, options).await?.map_err(|failed| anyhow::anyhow!(failed.breach.text))?;
         let watched: Vec<&str> = reference.watched.iter().map(String::as_str).collect();
         let mut notes =
-            vec![format!("It watches {}.", if watched.is_empty() { "nothing".into() } else { watched.join(", ") })];
+            vec![format!("The controller watches {}.", if watched.is_empty() { "nothing".into() } else { watched.join(", ") })];
         for (trace, scene) in
             reference.traces.iter().take(1).flat_map(|it| it.scenes.iter().map(move |scene| (it, scene)))
         {
@@ -106,11 +107,11 @@ pub fn describe<'a>(subject: &'a Subject, options: &'a Options) -> LocalBoxFutur
                 *counts.entry(format!("{} {}", write.method, write.resource)).or_default() += 1;
             }
             let writes: Vec<String> = counts.iter().map(|(write, count)| format!("{count} {write}")).collect();
-            let writes = if writes.is_empty() { "no write".to_owned() } else { writes.join(", ") };
+            let writes = if writes.is_empty() { "no writes".to_owned() } else { writes.join(", ") };
             notes.push(format!("In {}: {writes}.", subject.title(scene.number).replace('\n', " ")));
         }
         notes.push(format!(
-            "That makes {} plans. Add steps that change what users have created.",
+            "This gives {} fault plans. To test more, add steps that change the objects that users created.",
             reference.plans.len()
         ));
         let notes: String = notes.iter().map(|note| format!("# {note}\n")).collect();
@@ -121,7 +122,7 @@ pub fn describe<'a>(subject: &'a Subject, options: &'a Options) -> LocalBoxFutur
 async fn search(subject: &Subject, options: &Options, news: Hearer) -> anyhow::Result<Report> {
     let is_played = |plan: &&Plan| subject.scenes().iter().any(|(number, _)| *number == plan.scene);
     if let Some(plan) = options.plans.iter().find(|plan| !is_played(plan)) {
-        anyhow::bail!("the plan \"{plan}\" is for a step that is not taken; the end is number {}", subject.end());
+        anyhow::bail!("the plan \"{plan}\" refers to a step that is not run; the final cleanup is step {}", subject.end());
     }
     let began = Instant::now();
     let mut report = Report { program: subject.name(), ..Report::default() };
@@ -160,11 +161,11 @@ fn chosen(reference: &Reference, options: &Options) -> Vec<Plan> {
 }
 
 async fn play(subject: &Subject, plan: Option<(&Plan, &Reference)>, options: &Options) -> anyhow::Result<Ended> {
-    let folder = tempfile::tempdir_in(&options.folder).context("making a folder for a cluster")?;
+    let folder = tempfile::tempdir_in(&options.folder).context("creating a directory for a cluster")?;
     Box::pin(run::play(subject, plan, folder.path())).await
 }
 
-/// Plays the runs without faults. A rule that one of them breaks ends the exploration.
+/// Performs the baseline runs. A rule violation in any of them ends the exploration.
 async fn learn(subject: &Subject, options: &Options) -> anyhow::Result<Result<Reference, Failed>> {
     let mut runs = stream::iter(0..REFERENCES).map(|_| play(subject, None, options)).buffer_unordered(options.lanes);
     let mut traces: Vec<Trace> = Vec::new();
@@ -178,16 +179,16 @@ async fn learn(subject: &Subject, options: &Options) -> anyhow::Result<Result<Re
     Ok(Ok(Reference::of(traces, subject)))
 }
 
-/// Plays a plan until its fault has struck, or it has failed without.
+/// Runs a plan until its fault takes effect, at most [`MAX_ATTEMPTS`] times.
 async fn attempt(subject: &Subject, plan: &Plan, reference: &Reference, options: &Options) -> (Tried, Option<Failed>) {
     let began = Instant::now();
     let tried = |outcome, text| Tried { plan: plan.to_string(), outcome, text, seconds: began.elapsed().as_secs_f64() };
-    let mut missed = format!("its moment did not come in {}", subject.title(plan.scene));
+    let mut missed = format!("the fault point was not reached in {}", subject.title(plan.scene));
     for _ in 0..ATTEMPTS {
         let ended = match play(subject, Some((plan, reference)), options).await {
             Ok(ended) => ended,
             Err(error) => {
-                missed = format!("it could not be played: {error:#}");
+                missed = format!("the plan could not be run: {error:#}");
                 continue;
             }
         };
@@ -197,14 +198,14 @@ async fn attempt(subject: &Subject, plan: &Plan, reference: &Reference, options:
                 let tried = tried(Outcome::Fail, format!("{}: {}", breach.rule, breach.text));
                 return (tried, Some(Failed { plan: Some(plan.clone()), scene, breach, log: ended.log }));
             }
-            (false, Some((_, breach))) => missed = format!("the run differed before the fault: {}", breach.text),
+            (false, Some((_, breach))) => missed = format!("the run diverged before the fault: {}", breach.text),
             (false, None) => {}
         }
     }
     (tried(Outcome::Missed, missed), None)
 }
 
-/// Makes one finding of the runs that have broken the same rule about the same thing, with the simplest of them.
+/// Groups the failures by rule and object. Each group becomes one finding, based on its simplest failure.
 async fn findings(
     subject: &Subject,
     options: &Options,
@@ -219,7 +220,7 @@ async fn findings(
             None => groups.push((failed, Vec::new())),
         }
     }
-    // A plan may have been repeated.
+    // A plan may have been run more than once.
     groups.iter_mut().for_each(|(_, others)| others.dedup());
     let shrunk =
         groups.iter().filter(|(failed, _)| failed.plan.is_some() && options.plans.is_empty()).count().min(SHRUNK);
@@ -234,16 +235,16 @@ async fn findings(
     stream::iter(findings).buffered(options.lanes.div_ceil(REFERENCES)).try_collect().await
 }
 
-/// Returns the fewest steps with which a plan breaks the same rule; `None` for all.
+/// Returns the fewest steps with which the plan still violates the same rule, or `None` if all steps are needed.
 async fn shrink(subject: &Subject, failed: &Failed, options: &Options) -> Option<Vec<usize>> {
     let Some(plan) = &failed.plan else { return subject.only.clone() };
     let all = subject.scenes().into_iter().map(|(number, _)| number).filter(|it| (1..subject.end()).contains(it));
-    // What comes after the breach cannot have caused it.
+    // Steps after the violation cannot have caused it.
     let mut kept: Vec<usize> = all.filter(|number| *number <= failed.scene).collect();
     let is_needed = |step: usize| step == plan.scene || plan.sort.spans() && step == failed.scene;
     for step in kept.clone().into_iter().rev().filter(|step| !is_needed(*step)).take(DROPPED) {
         let fewer = Subject { only: Some(kept.iter().copied().filter(|it| *it != step).collect()), ..subject.clone() };
-        // A step that cannot be taken without another one is an error.
+        // Dropping a step that another step depends on causes an error. Keep such a step.
         let Ok(Ok(reference)) = learn(&fewer, options).await else { continue };
         if let Ok(Ended { breach: Some((_, breach)), has_struck: true, .. }) =
             play(&fewer, Some((plan, &reference)), options).await
@@ -280,7 +281,8 @@ impl Failed {
 }
 
 impl Shard {
-    /// Whether a plan is of this part. That does not depend on the other plans, which may differ between machines.
+    /// Returns whether `plan` belongs to this shard. The result does not depend on the other plans, which may differ
+    /// between machines.
     fn has(self, plan: &Plan) -> bool {
         let mut hasher = DefaultHasher::new();
         plan.to_string().hash(&mut hasher);
@@ -293,7 +295,7 @@ impl FromStr for Shard {
 
     fn from_str(text: &str) -> Result<Self, String> {
         let numbers = text.split_once('/').and_then(|(one, all)| Some(Self(one.parse().ok()?, all.parse().ok()?)));
-        numbers.filter(|Self(one, all)| (1..=*all).contains(one)).ok_or_else(|| "write it like 2/4".to_owned())
+        numbers.filter(|Self(one, all)| (1..=*all).contains(one)).ok_or_else(|| "expected a shard like 2/4".to_owned())
     }
 }
 

@@ -1,4 +1,5 @@
-//! What is explored: a program, what it needs before it starts, and what users do then. It is also the form of a file.
+//! The project to explore: a controller, its setup, and the steps that users take. This is the schema of
+//! `explore.yaml`.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -12,91 +13,88 @@ use squall_cluster::Part;
 
 use crate::scenario::{Expression, words};
 
-/// The most steps, and the most nodes.
+/// The maximum numbers of steps and nodes.
 const MOST_STEPS: usize = 100;
 const MOST_NODES: usize = 100;
-/// The longest time that is waited for a program.
 const LONGEST: Duration = Duration::from_secs(3_600);
 
-/// A program under the lab.
+/// The configuration of a controller under test.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Subject {
-    /// The program with its arguments; nothing for Squall's own controllers.
+    /// The controller's command line. If empty, Squall's built-in controllers are tested.
     #[serde(with = "words")]
     pub run: Vec<String>,
-    /// Variables that it gets.
+    /// The controller's environment variables.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// The namespace of its kubeconfig, and of the steps.
+    /// The default namespace of the controller's kubeconfig and of the steps.
     pub namespace: String,
-    /// The service account whose rights it has, as `NAME` or `NAMESPACE/NAME`; without one, it may do everything.
+    /// The controller's ServiceAccount, as `NAME` or `NAMESPACE/NAME`. Without one, the controller has admin
+    /// permissions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub service_account: Option<String>,
     /// The number of nodes.
     pub nodes: usize,
-    /// The parts of the cluster whose place it takes.
+    /// The built-in cluster components that are disabled because the controller replaces them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<Part>,
-    /// What is done before it starts.
+    /// The setup actions that run before the controller starts.
     pub before: Vec<Act>,
-    /// What users do. Each step waits until everything rests.
+    /// The user actions. After each step, the run waits until the cluster has settled.
     pub steps: Vec<Act>,
-    /// So long without a change is rest.
-    #[serde(with = "duration")]
-    pub quiet: Duration,
-    /// So long it may do nothing though something is left to do, as when it backs off.
-    #[serde(with = "duration")]
-    pub patience: Duration,
-    /// What may differ from run to run, or stay in the end: `Secret`, `Box.status.attempts`.
+    /// The cluster counts as settled after this long without a change.
+    #[serde(rename = "settleTime", alias = "quiet", with = "duration")] pub quiet: Duration,
+    /// How long the controller may be idle while work remains, for example during a backoff.
+    #[serde(rename = "idleTimeout", alias = "patience", with = "duration")] pub patience: Duration,
+    /// Kinds and fields that may differ between runs or remain at the end, such as `Secret` or `Box.status.attempts`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub ignore: Vec<String>,
-    /// The user's own rules.
+    /// User-defined rules.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rules: Vec<Rule>,
-    /// The folder in which the program and the commands run.
+    /// The working directory of the controller and the commands.
     #[serde(skip)]
     pub folder: PathBuf,
-    /// The numbers of the steps that are taken; `None` for all.
+    /// The numbers of the steps to run, or `None` for all steps.
     #[serde(skip)]
     pub only: Option<Vec<usize>>,
 }
 
-/// Something that a user does.
+/// A user action.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(
     untagged,
-    expecting = "expected a command of squall, like \"apply -f box.yaml\", or a list of objects to apply"
+    expecting = "expected a squall command, like \"apply -f box.yaml\", or a list of objects to apply"
 )]
 pub enum Act {
-    /// A command of `squall`, without that word.
+    /// The arguments of a `squall` command.
     Command(#[serde(with = "words")] Vec<String>),
     /// Objects to apply.
     Objects(Vec<serde_json::Map<String, Value>>),
 }
 
-/// A rule in CEL.
+/// A user-defined rule in CEL.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Rule {
-    /// Names it in reports.
+    /// The name of the rule in reports.
     pub name: String,
-    /// Holds after each change.
+    /// An expression that must hold after every change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub always: Option<Expression>,
-    /// Holds whenever everything rests.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub at_rest: Option<Expression>,
+    /// An expression that must hold whenever the cluster has settled.
+    #[serde(rename = "whenSettled", alias = "atRest", default, skip_serializing_if = "Option::is_none")] pub at_rest: Option<Expression>,
 }
 
-/// A part of a run, which ends when everything rests.
+/// A part of a run that ends when the cluster has settled.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Scene<'a> {
-    /// The program starts.
+    /// The controller starts.
     Start,
-    /// A user does something.
+    /// A user action runs.
     Step(&'a Act),
-    /// All that users have created is deleted.
+    /// All objects that users created are deleted.
     End,
 }
 
@@ -122,64 +120,64 @@ impl Default for Subject {
 }
 
 impl Subject {
-    /// Reads a file's text. The error names the file and the line.
+    /// Parses the contents of a project file. The error includes the file name and line.
     pub fn read(text: &str, file: &str) -> Result<Self, String> {
         manifest::typed(text).map_err(|mistake| mistake.in_file(file))
     }
 
-    /// Adds a command that a user types.
+    /// Appends a step that runs the command `line`.
     pub fn then(&mut self, line: &str) -> Result<(), String> {
         let words = shlex::split(line).ok_or_else(|| format!("unbalanced quotes in {line:?}"))?;
         self.steps.push(Act::Command(words));
         Ok(())
     }
 
-    /// Refuses what cannot be played.
+    /// Validates the project.
     pub fn check(&self) -> Result<(), String> {
         let is_empty = |act: &Act| matches!(act, Act::Command(words) if words.is_empty());
         let unknown = self.only.iter().flatten().find(|number| !(0..=self.steps.len()).contains(number));
         let idle = self.rules.iter().find(|rule| rule.always.is_none() && rule.at_rest.is_none());
         Err(match (unknown, idle) {
-            (Some(number), _) => format!("there is no step {number}: there are {}", self.steps.len()),
-            (_, Some(rule)) => format!("the rule {} says nothing: give it `always` or `atRest`", rule.name),
+            (Some(number), _) => format!("step {number} does not exist: the number of steps is {}", self.steps.len()),
+            (_, Some(rule)) => format!("rule {} has no expression: set `always` or `whenSettled`", rule.name),
             _ if self.before.iter().chain(&self.steps).any(is_empty) => "a step is empty".to_owned(),
-            _ if self.steps.len() > MOST_STEPS => format!("there may be {MOST_STEPS} steps at most"),
-            _ if !(1..=MOST_NODES).contains(&self.nodes) => format!("there may be 1 to {MOST_NODES} nodes"),
+            _ if self.steps.len() > MOST_STEPS => format!("at most {MOST_STEPS} steps are allowed"),
+            _ if !(1..=MOST_NODES).contains(&self.nodes) => format!("`nodes` must be between 1 and {MOST_NODES}"),
             _ if self.quiet.is_zero() || self.patience < self.quiet.saturating_mul(2) || self.patience > LONGEST => {
-                "quiet is more than 0, and patience is from twice that to 1h".to_owned()
+                "`settleTime` must be positive, and `idleTimeout` must be between twice `settleTime` and 1h".to_owned()
             }
-            _ if self.run.is_empty() && !self.without.is_empty() => "`run` names no program".to_owned(),
+            _ if self.run.is_empty() && !self.without.is_empty() => "`without` requires a controller command in `run`".to_owned(),
             _ => return Ok(()),
         })
     }
 
-    /// Returns the scenes of a run with their numbers: 0 for the start, and those of the steps from 1 on.
+    /// Returns the phases of a run with their numbers. The start is 0, and steps count from 1.
     pub(super) fn scenes(&self) -> Vec<(usize, Scene<'_>)> {
         let is_taken = |(number, _): &(usize, Scene<'_>)| self.only.as_ref().is_none_or(|only| only.contains(number));
         let steps = (1..).zip(self.steps.iter().map(Scene::Step)).filter(is_taken);
         [(0, Scene::Start)].into_iter().chain(steps).chain([(self.end(), Scene::End)]).collect()
     }
 
-    /// The number of the last scene.
+    /// Returns the number of the final phase.
     pub(super) const fn end(&self) -> usize {
         self.steps.len().saturating_add(1)
     }
 
-    /// Says what happens in a scene.
+    /// Describes phase `number` for a report.
     pub(super) fn title(&self, number: usize) -> String {
         match number.checked_sub(1).map(|place| self.steps.get(place)) {
-            None => "the start".to_owned(),
+            None => "startup".to_owned(),
             Some(Some(act)) => format!("step {number} ({act})"),
-            Some(None) => "the end, where users delete all that they have created".to_owned(),
+            Some(None) => "the final cleanup (all user objects are deleted)".to_owned(),
         }
     }
 
-    /// The namespace and the name of its service account.
+    /// Returns the namespace and name of the controller's ServiceAccount.
     pub(super) fn account(&self) -> Option<(&str, &str)> {
         self.service_account.as_deref().map(|name| name.split_once('/').unwrap_or((&self.namespace, name)))
     }
 
-    /// The user that the program is.
+    /// Returns the user name under which the controller authenticates.
     pub(super) fn user(&self) -> String {
         match self.account() {
             _ if self.run.is_empty() => "system:kube-controller-manager".to_owned(),
@@ -188,9 +186,9 @@ impl Subject {
         }
     }
 
-    /// Names the program.
+    /// Returns the controller's name for messages.
     pub(super) fn name(&self) -> String {
-        if self.run.is_empty() { "Squall's own controllers".to_owned() } else { words::join(&self.run) }
+        if self.run.is_empty() { "Squall's built-in controllers".to_owned() } else { words::join(&self.run) }
     }
 }
 
@@ -223,10 +221,10 @@ mod tests {
         assert_eq!(some.scenes().iter().map(|(number, _)| *number).collect::<Vec<_>>(), [0, 2, 3]);
         for (text, expected) in [
             ("run: a\nstep: []", "e.yaml:2"),
-            ("steps: [{ctl: get pods}]", "a command of squall"),
+            ("steps: [{ctl: get pods}]", "a squall command"),
             ("steps: ['']", "empty"),
-            ("quiet: 20s", "patience"),
-            ("rules: [{name: a}]", "says nothing"),
+            ("settleTime: 20s", "twice `settleTime`"), ("quiet: 20s", "twice `settleTime`"), ("idleTimeout: 2h", "twice `settleTime`"), ("patience: 2h", "twice `settleTime`"),
+            ("rules: [{name: a}]", "has no expression"),
             ("rules: [{name: a, always: '1 +'}]", "Syntax error"),
             ("rules: [{name: a, atRest: 'size(objects)'}]", "not true or false"),
         ] {

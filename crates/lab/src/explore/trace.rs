@@ -1,4 +1,4 @@
-//! What a run has left: every change, and every step of the program's requests, scene by scene.
+//! The record of a run: every object change and every stage of the controller's requests, divided into phases.
 
 use std::ops::Range;
 
@@ -7,94 +7,94 @@ use squall_process::faults::taps::{Call, Stage};
 use crate::objects::{Change, State};
 use crate::tap::{Note, is_bookkeeping, is_election, is_write};
 
-/// The user who takes the steps.
+/// The user that runs the steps.
 pub const USERS: &str = "admin";
-/// Begins the group that one life of the program alone is in.
+/// The prefix of the group that identifies one instance of the controller.
 pub const LIFE: &str = "squall:life:";
 
 /// The record of a run.
 #[derive(Debug, Clone, Default)]
 pub struct Trace {
-    /// The user that the program is.
+    /// The controller's user name.
     pub user: String,
-    /// Every change.
+    /// Every object change.
     pub changes: Vec<Change>,
-    /// The steps of the program's requests.
+    /// The tap entries for the controller's requests.
     pub notes: Vec<Note>,
-    /// The scenes that are over.
+    /// The completed phases.
     pub scenes: Vec<Played>,
 }
 
-/// A scene that is over.
+/// A completed phase.
 #[derive(Debug, Clone)]
 pub struct Played {
-    /// Its number.
+    /// The number of the phase.
     pub number: usize,
-    /// Its changes.
+    /// The range of the phase in [`Trace::changes`].
     pub changes: Range<usize>,
-    /// Its notes.
+    /// The range of the phase in [`Trace::entries`].
     pub notes: Range<usize>,
-    /// The objects at its end; `None` if the next one began without a rest.
+    /// The settled state at the end of the phase, or `None` if the next phase started before the cluster settled.
     pub rest: Option<State>,
 }
 
 impl Trace {
-    /// The changes of a scene.
+    /// Returns the changes of `phase`.
     pub fn changes_of(&self, scene: &Played) -> &[Change] {
         self.changes.get(scene.changes.clone()).unwrap_or_default()
     }
 
-    /// The notes of a scene.
+    /// Returns the tap entries of `phase`.
     pub fn notes_of(&self, scene: &Played) -> &[Note] {
         self.notes.get(scene.notes.clone()).unwrap_or_default()
     }
 
-    /// The notes of the scene that is under way.
+    /// Returns the tap entries of the current phase.
     pub fn latest_notes(&self) -> &[Note] {
         self.notes.get(self.scenes.last().map_or(0, |scene| scene.notes.end)..).unwrap_or_default()
     }
 
-    /// The changes of the scene that is under way.
+    /// Returns the changes of the current phase.
     pub fn latest_changes(&self) -> &[Change] {
         self.changes.get(self.scenes.last().map_or(0, |scene| scene.changes.end)..).unwrap_or_default()
     }
 
-    /// Ends the scene that is under way.
+    /// Ends the current phase.
     pub fn cut(&mut self, number: usize, rest: Option<State>) {
         let (changes, notes) = self.scenes.last().map_or((0, 0), |scene| (scene.changes.end, scene.notes.end));
         self.scenes.push(Played { number, changes: changes..self.changes.len(), notes: notes..self.notes.len(), rest });
     }
 
-    /// The changes of the steps, and of all that followed.
+    /// Returns all changes after the startup phase.
     pub fn after_start(&self) -> &[Change] {
         self.changes.get(self.scenes.first().map_or(usize::MAX, |start| start.changes.end)..).unwrap_or_default()
     }
 }
 
-/// The requests among notes at one of their stages, without those about Leases and events.
+/// Returns the requests in `entries` that are at `stage`, except requests for Leases and Events.
 pub fn at(notes: &[Note], stage: Stage) -> impl DoubleEndedIterator<Item = (&Note, &Call)> {
     let calls = notes.iter().filter(move |note| note.step.stage() == stage);
     calls.filter_map(|note| Some((note, note.step.call.as_ref().filter(|call| !is_bookkeeping(call))?)))
 }
 
-/// The writes that the program has asked for.
+/// Returns the writes that the controller requested.
 pub fn writes(notes: &[Note]) -> impl Iterator<Item = (&Note, &Call)> {
     at(notes, Stage::Asked).filter(|(_, call)| is_write(call))
 }
 
-/// The Leases that the program has written: each note with its request.
+/// Returns the controller's successful Lease writes.
 pub fn leases(notes: &[Note]) -> impl Iterator<Item = (&Note, &Call)> {
     let done = notes.iter().filter(|note| note.step.stage() == Stage::Done && note.step.code < 300);
     done.filter_map(|note| Some((note, note.step.call.as_ref().filter(|it| is_election(it) && is_write(it))?)))
 }
 
-/// Whether the program has made a request since the last one that was broken.
+/// Returns whether the controller has sent a request since the last request that a fault affected.
 pub fn has_asked_again(notes: &[Note]) -> bool {
     let since = notes.rsplit(|note| note.verdict.is_some()).next().filter(|since| since.len() < notes.len());
     since.is_some_and(|since| at(since, Stage::Asked).next().is_some())
 }
 
-/// The life of the program that has made a request.
+/// Returns the number of the controller instance that sent `call`.
 pub fn life(call: &Call) -> &str {
     call.groups.iter().find_map(|group| group.strip_prefix(LIFE)).unwrap_or_default()
 }
@@ -111,14 +111,14 @@ pub mod made_up {
     use super::*;
 
     impl Trace {
-        /// A run whose start is over.
+        /// Returns a trace whose startup phase is complete.
         pub fn started() -> Self {
             let mut trace = Self { user: "explored".to_owned(), ..Self::default() };
             trace.rests(0);
             trace
         }
 
-        /// Somebody stores a pod.
+        /// Records that `user` wrote a pod.
         pub fn stores(&mut self, user: &str, object: Value) -> &mut Self {
             let key: Arc<str> = format!("pods/default/{}", object["metadata"]["name"].as_str().unwrap()).into();
             let is_new = self.changes.iter().all(|change| change.key != key);
@@ -128,7 +128,7 @@ pub mod made_up {
             self
         }
 
-        /// A life of the program comes to a stage of a request about an object.
+        /// Records that a request of a controller instance reached `stage`.
         pub fn asks(&mut self, life: usize, stage: Stage, verb: &str, object: &Value) -> &mut Note {
             let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
             let (kind, meta) = (text(&object["kind"]), &object["metadata"]);
@@ -149,14 +149,14 @@ pub mod made_up {
             self.notes.last_mut().unwrap()
         }
 
-        /// The objects that exist.
+        /// Returns the current objects.
         pub fn state(&self) -> State {
             let mut state = State::new();
             self.changes.iter().for_each(|change| change.apply(&mut state));
             state
         }
 
-        /// Ends a scene at rest.
+        /// Ends a phase in a settled state.
         pub fn rests(&mut self, number: usize) {
             self.cut(number, Some(self.state()));
         }

@@ -1,4 +1,5 @@
-//! What an apiserver may do to one of its clients: errors, lost answers, stale views. And the client's death at a write.
+//! Faults between an apiserver and one client: error responses, lost responses, stale watches, and a client crash at a
+//! write.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -18,16 +19,16 @@ use super::{Fault, Kill, Scene, Target, Victim};
 use crate::help::examples;
 use crate::tap::{self, Aim, Deed, Position, Side, Tap};
 
-/// The errors that an apiserver may give for a request that is in order.
+/// The error codes that an apiserver may return for a valid request.
 const ANSWERS: [i32; 5] = [409, 429, 500, 503, 504];
 const VERBS: [&str; 8] = ["get", "list", "watch", "create", "update", "patch", "delete", "deletecollection"];
-/// The time that an apiserver has to tell its revision.
+/// The timeout for querying an apiserver's revision.
 const ASKING: Duration = Duration::from_millis(200);
 
-/// The fault, in a box: it has many more words than any other.
+/// The API fault. It is boxed because it has many more parameters than any other fault.
 pub type Api = Box<Requests>;
 
-/// Breaks the requests of one client, whichever apiserver they come to.
+/// Injects faults into the requests of one client, on every apiserver.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 #[command(after_help = examples(&[
@@ -36,73 +37,73 @@ pub type Api = Box<Requests>;
     "fault api --of controller-leader --crash after --request 'POST pods #2'",
 ]))]
 pub struct Requests {
-    /// The client, if it is a member: controller-leader, node-1...
+    /// Client, if it is a cluster member: controller-leader, node-1...
     #[arg(long, value_name = "VICTIM")]
     of: Option<Target>,
-    /// The client's user
+    /// User name of the client
     #[arg(long, default_value = "", hide_default_value = true)]
     user: String,
-    /// A group that it is in
+    /// Group of the client
     #[arg(long, default_value = "", hide_default_value = true)]
     group: String,
-    /// A part of its user agent
+    /// Substring of the client's user agent
     #[arg(long, default_value = "", hide_default_value = true)]
     agent: String,
     /// Only requests with this verb: create, watch...
     #[arg(long, default_value = "", hide_default_value = true)]
     verb: String,
-    /// Only requests for this kind [default: all but Leases and events]
+    /// Only requests for this kind [default: all except Leases and Events]
     #[arg(long, default_value = "", hide_default_value = true)]
     kind: String,
     /// Only requests in this namespace
     #[serde(rename = "namespace")]
     #[arg(long = "in", value_name = "NAMESPACE", default_value = "", hide_default_value = true)]
     place: String,
-    /// Only requests for the object of this name, or for those like web-*
+    /// Only requests for objects with this name or a pattern like web-*
     #[serde(rename = "name")]
     #[arg(long, default_value = "", hide_default_value = true)]
     object: String,
-    /// Only the write with this number, from 1 on
+    /// Only the write with this number, counting from 1
     #[arg(long, value_name = "NUMBER")]
     write: Option<usize>,
-    /// Only this request, or from this event on: 'POST pods #2', 'EVENT pods #1'
+    /// Only this request, or starting at this event: 'POST pods #2', 'EVENT pods #1'
     #[arg(long)]
     request: Option<Position>,
-    /// Kill the client before or after the write is done, and start it again
+    /// Kill the client before or after the write is applied, and restart it
     #[arg(long, value_enum)]
     crash: Option<Side>,
-    /// Do the write, and break the connection
+    /// Apply the write, but drop the connection before the response
     #[arg(long)]
     lose_answer: bool,
-    /// Answer with this error: 409, 429, 500, 503, or 504 after the write is done
+    /// Respond with this error: 409, 429, 500, 503, or 504 (504 applies the write first)
     #[arg(long, value_name = "STATUS")]
     answer: Option<i32>,
-    /// Delay each request, or with --verb watch each event
+    /// Delay each request, or each event with --verb watch
     #[serde(with = "duration")]
     #[arg(long, default_value = "0", hide_default_value = true, value_parser = duration::parse)]
     delay: Duration,
-    /// Break its watches
+    /// Disrupt the client's watches
     #[arg(long, value_enum)]
     watch: Option<Watches>,
-    /// Keep its watches so many revisions behind
+    /// Keep the client's watches this many revisions behind
     #[arg(long, value_name = "REVISIONS")]
     lag: Option<u64>,
-    /// Answer lists that accept any revision from one that is so much older
+    /// Serve lists that accept any revision from this many revisions ago
     #[arg(long, value_name = "REVISIONS")]
     older: Option<u64>,
 }
 
-/// What happens to watches.
+/// A fault for watches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "camelCase")]
 enum Watches {
-    /// They show nothing until the fault is healed, and then everything
+    /// Withhold events until the fault is healed, then deliver them all
     Hold,
-    /// They show nothing until it is healed, and then end with 410
+    /// Withhold events until the fault is healed, then end the watch with 410 Gone
     Skip,
-    /// They end with 410
+    /// End the watch with 410 Gone
     Expire,
-    /// They end
+    /// Close the watch
     Close,
 }
 
@@ -131,7 +132,7 @@ impl FaultKind for Api {
 }
 
 impl Requests {
-    /// Returns what happens, or what is wrong with the fault.
+    /// Returns the tap action for this fault, or an error if the parameters are invalid.
     pub fn deed(&self) -> Result<Deed, String> {
         let watch = self.watch.map(|watch| match watch {
             Watches::Hold => Deed::Hold,
@@ -147,29 +148,29 @@ impl Requests {
         let is_event = self.request.as_ref().map(|request| request.method == tap::EVENT);
         let problem = match deeds[..] {
             _ if self.of.is_none() && [&self.user, &self.group, &self.agent].iter().all(|word| word.is_empty()) => {
-                "say whose requests are broken: of, user, group or agent".to_owned()
+                "no client is selected: set `of`, `user`, `group` or `agent`".to_owned()
             }
             _ if !self.verb.is_empty() && !VERBS.contains(&self.verb.as_str()) => {
-                format!("the verb {:?} is none of {}", self.verb, VERBS.join(", "))
+                format!("unknown verb {:?}: expected one of {}", self.verb, VERBS.join(", "))
             }
             _ if self.write == Some(0) || self.write.is_some() && self.request.is_some() => {
-                "name one position: a write from 1 on, or a request".to_owned()
+                "set either `write` (counting from 1) or `request`".to_owned()
             }
-            [Deed::Crash(_)] if self.of.is_none() => "say who is killed: of".to_owned(),
-            [Deed::Answer(code)] if !ANSWERS.contains(&code) => format!("answer is one of {ANSWERS:?}, not {code}"),
+            [Deed::Crash(_)] if self.of.is_none() => "`crash` requires `of`, the client to kill".to_owned(),
+            [Deed::Answer(code)] if !ANSWERS.contains(&code) => format!("`answer` must be one of {ANSWERS:?}, not {code}"),
             [_] if (watch.is_some() || lag.is_some()) && (self.write.is_some() || is_event == Some(false)) => {
-                "a fault of watches begins at an event, like \"EVENT pods #2\"".to_owned()
+                "a watch fault must start at an event, like \"EVENT pods #2\"".to_owned()
             }
             [Deed::Crash(_) | Deed::LoseAnswer | Deed::Answer(_) | Deed::Older(_)] if is_event == Some(true) => {
-                "this happens to a request, like \"POST pods #2\", and not to an event".to_owned()
+                "this fault applies to a request, like \"POST pods #2\", not to an event".to_owned()
             }
             [deed] => return Ok(deed),
-            _ => "say one thing that happens: crash, loseAnswer, answer, delay, watch, lag or older".to_owned(),
+            _ => "set exactly one of crash, loseAnswer, answer, delay, watch, lag or older".to_owned(),
         };
         Err(problem)
     }
 
-    /// The command that it is about, if it names one.
+    /// Returns the name of the command that the fault targets, if any.
     pub(super) fn command(&self) -> Option<&str> {
         match &self.of {
             Some(Target::Command(name)) => Some(name),
@@ -182,7 +183,7 @@ impl Requests {
         match &self.of {
             None => {}
             Some(Target::Command(name)) => {
-                let known = scene.commands.askers(name).with_context(|| format!("no program was run as {name}"))?;
+                let known = scene.commands.askers(name).with_context(|| format!("no command named {name} was started"))?;
                 askers = Askers { agent: askers.agent, ..known };
             }
             Some(Target::Members(victim)) => match scene.members(victim).await?.as_slice() {
@@ -197,13 +198,13 @@ impl Requests {
                 [MemberName { role: Role::Kubelet | Role::Crowd, .. }, ..] => {
                     "system:nodes".clone_into(&mut askers.group);
                 }
-                _ => bail!("{victim} is no client of the apiservers; name controller-managers, a node or a command"),
+                _ => bail!("{victim} is not an API client; choose controller-managers, a node or a command"),
             },
         }
         Ok(askers)
     }
 
-    /// Puts it in force.
+    /// Injects the fault.
     pub(super) async fn inject(&self, scene: &Scene<'_>) -> anyhow::Result<Tapped> {
         let deed = self.deed().map_err(anyhow::Error::msg)?;
         let askers = self.askers(scene).await?;
@@ -219,29 +220,29 @@ impl Requests {
     }
 }
 
-/// The latest revision that an apiserver has.
+/// Returns the highest revision among the apiservers.
 async fn revision(scene: &Scene<'_>) -> u64 {
     let (client, endpoints) = (scene.client.with_deadline(ASKING), scene.client.endpoints());
     let answers = join_all(endpoints.iter().map(|endpoint| client.member_status(endpoint))).await;
     answers.into_iter().flatten().map(|status| status.revision).max().unwrap_or(0)
 }
 
-/// A fault at the API in force.
+/// An active API fault.
 pub struct Tapped {
     tap: Tap,
     of: Option<Target>,
     needs_revision: bool,
-    /// Why the client could not be killed, or started again.
+    /// The error from killing or restarting the client, if any.
     trouble: Option<String>,
 }
 
 impl Tapped {
-    /// The client, if it is a process of the lab.
+    /// Returns the client's name, if the lab manages its process.
     pub(super) fn victims(&self) -> Vec<String> {
         self.of.iter().map(Target::to_string).collect()
     }
 
-    /// Does what is due now.
+    /// Advances the tap, and kills and restarts the client if it has reached the crash point.
     pub(super) async fn attend(&mut self, scene: &Scene<'_>) {
         let revision = if self.needs_revision { revision(scene).await } else { 0 };
         let (Some(question), Some(victim)) = (self.tap.attend(revision).await, self.of.clone()) else { return };
@@ -253,7 +254,7 @@ impl Tapped {
         };
     }
 
-    /// Heals it.
+    /// Heals the fault.
     pub(super) async fn heal(mut self, scene: &Scene<'_>) -> Receipt {
         self.attend(scene).await;
         let aim = self.tap.heal().await;
@@ -264,7 +265,7 @@ impl Tapped {
             (None, Some((bites @ 2.., first))) => {
                 Receipt { bit: true, failed: false, text: format!("{bites} times, first at {first}") }
             }
-            (None, _) => Receipt { bit: false, failed: false, text: "no such request came".to_owned() },
+            (None, _) => Receipt { bit: false, failed: false, text: "no matching request was made".to_owned() },
         }
     }
 }
@@ -277,7 +278,7 @@ impl Display for Requests {
         match self.deed() {
             Ok(Deed::Crash(Side::Before)) => write!(f, "{who} crashes before a write")?,
             Ok(Deed::Crash(Side::After)) => write!(f, "{who} crashes after a write")?,
-            Ok(Deed::LoseAnswer) => write!(f, "{who} gets no answer")?,
+            Ok(Deed::LoseAnswer) => write!(f, "{who} gets no response")?,
             Ok(Deed::Answer(code)) => write!(f, "{who} gets {code}")?,
             Ok(Deed::Delay(time)) => write!(f, "{who} waits {}", duration::format(time))?,
             Ok(Deed::Hold) => write!(f, "the watches of {who} are held")?,
@@ -285,8 +286,8 @@ impl Display for Requests {
             Ok(Deed::Expire) => write!(f, "the watches of {who} expire")?,
             Ok(Deed::Close) => write!(f, "the watches of {who} are closed")?,
             Ok(Deed::Lag(by)) => write!(f, "the watches of {who} lag by {by} revisions")?,
-            Ok(Deed::Older(_) | Deed::Rewind(_)) => write!(f, "{who} gets older lists")?,
-            Err(_) => write!(f, "the requests of {who} are broken")?,
+            Ok(Deed::Older(_) | Deed::Rewind(_)) => write!(f, "{who} gets stale lists")?,
+            Err(_) => write!(f, "the requests of {who} are disrupted")?,
         }
         let position = self.request.as_ref().map(Position::to_string).or(self.write.map(|it| format!("write {it}")));
         let words = [&self.verb, &self.kind, &self.place, &self.object].into_iter().chain(&position);
@@ -308,14 +309,14 @@ mod tests {
         assert_eq!(read("{of: command mine, crash: after, write: 3}"), Ok(Deed::Crash(Side::After)));
         assert_eq!(read("{user: robot, watch: skip, request: 'EVENT pods #2'}"), Ok(Deed::Skip));
         for (text, expected) in [
-            ("{answer: 500}", "say whose"),
-            ("{user: robot}", "say one thing"),
-            ("{user: robot, answer: 500, loseAnswer: true}", "say one thing"),
+            ("{answer: 500}", "no client is selected"),
+            ("{user: robot}", "exactly one of"),
+            ("{user: robot, answer: 500, loseAnswer: true}", "exactly one of"),
             ("{user: robot, answer: 404}", "not 404"),
-            ("{user: robot, crash: before}", "who is killed"),
-            ("{user: robot, answer: 500, verb: POST}", "none of get"),
-            ("{user: robot, answer: 500, write: 0}", "one position"),
-            ("{user: robot, watch: hold, write: 2}", "begins at an event"),
+            ("{user: robot, crash: before}", "the client to kill"),
+            ("{user: robot, answer: 500, verb: POST}", "one of get"),
+            ("{user: robot, answer: 500, write: 0}", "set either"),
+            ("{user: robot, watch: hold, write: 2}", "start at an event"),
             ("{user: robot, answer: 500, request: EVENT pods}", "not to an event"),
         ] {
             assert!(read(text).unwrap_err().contains(expected), "{text}: {:?}", read(text));

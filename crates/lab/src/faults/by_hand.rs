@@ -1,4 +1,5 @@
-//! Faults that a user injected by hand. Asks every member for them, since they are recorded nowhere else.
+//! Lists and heals the faults that a user injected manually. Queries every member, because the faults are not recorded
+//! anywhere else.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -13,36 +14,37 @@ use squall_process::faults::{InForce, LinkFault, What};
 use super::inside::in_words;
 use super::{Fault, recognise};
 
-/// The timeout for each member.
+/// The timeout for querying one member.
 const LIMIT: Duration = Duration::from_secs(1);
 
-/// The file in a cluster's folder with the names of faults that no process remembers: it is stopped or frozen.
+/// The file in the cluster directory that names the faults of stopped and frozen processes, which cannot report their
+/// own.
 const NAMES: &str = "run/faults.json";
 
 /// Stopped and frozen processes by the name of their fault.
 type Names = BTreeMap<String, Vec<MemberName>>;
 
-/// A fault in force.
+/// An active fault.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Injected {
-    /// The name for healing it; the member's name for a stopped or frozen process.
+    /// The name to heal the fault by. For a stopped or frozen process, this is the member's name.
     pub name: String,
     /// The member that has the fault.
     pub member: MemberName,
     /// A description of the fault.
     pub text: String,
-    /// Its effect so far.
+    /// The fault's effect so far.
     pub receipt: String,
-    /// The link that it breaks, if it is a fault of one.
+    /// The affected link, for a link fault.
     #[serde(skip)]
     pub link: Option<LinkFault>,
-    /// The unit of its receipt.
+    /// The unit of the count in the receipt.
     #[serde(skip)]
     unit: Option<&'static str>,
 }
 
-/// Returns all faults in force, in the order of the members.
+/// Returns all active faults, in member order.
 pub async fn in_force(cluster: &Cluster) -> Vec<Injected> {
     let mut found = Vec::new();
     for member in cluster.members() {
@@ -74,12 +76,13 @@ fn write_names(cluster: &Cluster, names: &Names) -> anyhow::Result<()> {
     std::fs::write(&path, serde_json::to_vec(names)?).with_context(|| format!("writing {}", path.display()))
 }
 
-/// Remembers the name of a fault for the processes that it has stopped or frozen. `before` has the faults until then.
+/// Records `name` as the fault name of the processes that were just stopped or frozen. `before` lists the faults that
+/// were already active.
 ///
 /// # Errors
-/// If the cluster's folder cannot be written.
+/// Returns an error if the cluster directory cannot be written.
 pub async fn remember(cluster: &Cluster, name: &str, before: &[Injected]) -> anyhow::Result<()> {
-    // A process that was frozen may be stopped now.
+    // Compare the text too: a process that was frozen may now be stopped.
     let is_new = |fault: &Injected| before.iter().all(|old| (&old.name, &old.text) != (&fault.name, &fault.text));
     let now = in_force(cluster).await;
     let members: Vec<MemberName> =
@@ -88,7 +91,7 @@ pub async fn remember(cluster: &Cluster, name: &str, before: &[Injected]) -> any
         return Ok(());
     }
     let mut names = names(cluster)?;
-    // Those that run again have no such fault any more.
+    // Drop the entries of processes that are running again.
     let is_out = |member: &MemberName| now.iter().any(|fault| fault.is_of_process() && fault.member == *member);
     names.values_mut().for_each(|members| members.retain(is_out));
     names.retain(|_, members| !members.is_empty());
@@ -97,7 +100,7 @@ pub async fn remember(cluster: &Cluster, name: &str, before: &[Injected]) -> any
 }
 
 impl Injected {
-    /// Whether it is known by its process, which is stopped or frozen.
+    /// Returns whether the fault is a stopped or frozen process.
     #[must_use]
     pub fn is_of_process(&self) -> bool {
         self.name == self.member.to_string()
@@ -117,7 +120,7 @@ async fn listed(cluster: &Cluster, member: MemberName) -> Vec<Injected> {
     match tokio::time::timeout(LIMIT, switch.list()).await {
         Ok(Ok(faults)) => faults.into_iter().filter_map(|fault| read(member, fault)).collect(),
         Ok(Err(error)) => silent(format!("{error:#}")),
-        Err(_) => silent(format!("no answer within {LIMIT:?}")),
+        Err(_) => silent(format!("no response within {LIMIT:?}")),
     }
 }
 
@@ -132,12 +135,12 @@ fn read(member: MemberName, in_force: InForce) -> Option<Injected> {
     Some(Injected { name: fault.name, member, text: effect.text, receipt, link, unit: effect.unit })
 }
 
-/// Returns an unused name, like `cut-1`: the last word of the fault's name and a number.
+/// Returns an unused fault name, such as `cut-1`: the last word of the fault type and a number.
 #[must_use]
 pub fn unused_name(cluster: &Cluster, fault: &Fault, taken: &[Injected]) -> String {
     let name = fault.name();
     let word = name.rsplit('-').next().unwrap_or(&name);
-    // Without the file, two faults may share a name, and are healed together.
+    // If the file is unreadable, two faults may share a name and are then healed together.
     let remembered = names(cluster).unwrap_or_default();
     let is_taken =
         |name: &String| remembered.contains_key(name) || taken.iter().any(|fault| whole(&fault.name) == name);
@@ -148,12 +151,12 @@ pub fn unused_name(cluster: &Cluster, fault: &Fault, taken: &[Injected]) -> Stri
 pub struct Healed {
     /// The fault before healing.
     pub fault: Injected,
-    /// Its effect; an error if the fault could not be healed.
+    /// The fault's effect, or an error if it could not be healed.
     pub receipt: anyhow::Result<String>,
 }
 
-/// Heals the faults of this name on all members, or every fault without a name. An error with one fault does not
-/// prevent the others.
+/// Heals the faults called `name` on all members, or all faults if `name` is `None`. Continues if healing one fault
+/// fails.
 pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<Healed> {
     let mut remembered = names(cluster).unwrap_or_default();
     let members = name.and_then(|name| remembered.remove(name)).unwrap_or_default();
@@ -162,7 +165,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<Healed> {
         is_remembered || name.is_none_or(|name| fault.name == name || whole(&fault.name) == name)
     };
     let (mut healed, mut started) = (Vec::new(), Vec::new());
-    // Stopped and frozen members first: only a running member can report its faults.
+    // Heal stopped and frozen members first, because only a running member can report its faults.
     for fault in in_force(cluster).await.into_iter().filter(meant) {
         let done = match cluster.state(fault.member).0 {
             ProcessState::Paused => cluster.resume(fault.member),
@@ -174,7 +177,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<Healed> {
         };
         healed.push(Healed { fault, receipt: done.map(|()| String::new()) });
     }
-    // A member that was just started has no faults, and cannot answer yet.
+    // A member that was just started has no faults and cannot respond yet.
     let may_be_broken = |fault: &Injected| meant(fault) && !started.contains(&fault.member);
     for fault in in_force(cluster).await.into_iter().filter(may_be_broken) {
         if cluster.state(fault.member).0 == ProcessState::Running {
@@ -186,7 +189,7 @@ pub async fn heal(cluster: &mut Cluster, name: Option<&str>) -> Vec<Healed> {
         remembered.clear();
     }
     if !members.is_empty() || name.is_none() {
-        // A name that stays is free again as soon as another fault is remembered.
+        // Ignore write errors: the next call to `remember` removes stale names.
         write_names(cluster, &remembered).ok();
     }
     healed
@@ -197,7 +200,7 @@ async fn receipt(cluster: &Cluster, fault: &Injected) -> anyhow::Result<String> 
     Ok(in_words(&receipt, fault.unit))
 }
 
-/// Returns the name under which a fault was injected. On several links, it has a name for each: `cut/0`, `cut/1`.
+/// Returns the name under which a fault was injected. A fault on several links has one name per link: `cut/0`, `cut/1`.
 #[must_use]
 pub fn whole(name: &str) -> &str {
     match name.rsplit_once('/') {

@@ -1,4 +1,4 @@
-//! A clock that is wrong.
+//! The `clock` fault: skews the clock of members.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -29,7 +29,7 @@ pub struct Clock {
     skew: Skew,
 }
 
-/// A skew of a clock in milliseconds; a negative one makes it late.
+/// A clock skew in milliseconds. A negative skew sets the clock back.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 struct Skew(i64);
@@ -59,7 +59,7 @@ impl From<Skew> for String {
     }
 }
 
-const UNIT: &str = "wrong times given";
+const UNIT: &str = "skewed clock readings";
 
 impl FaultKind for Clock {
     const FORM: &'static str = "{of, skew}";
@@ -78,12 +78,12 @@ impl FaultKind for Clock {
 
     fn recognise(what: &What) -> Option<Effect> {
         let What::Clock(clock) = what else { return None };
-        Some(Effect { text: format!("the clock is wrong by {} ms", clock.skew_ms), unit: Some(UNIT) })
+        Some(Effect { text: format!("the clock is skewed by {} ms", clock.skew_ms), unit: Some(UNIT) })
     }
 }
 
 impl Display for Clock {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "the clock of {} is wrong by {}", self.of, String::from(self.skew))
+        write!(f, "the clock of {} is skewed by {}", self.of, String::from(self.skew))
     }
 }

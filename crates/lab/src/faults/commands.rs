@@ -1,4 +1,4 @@
-//! The background commands of an arm, by name.
+//! Tracks the background commands of an arm by name.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
@@ -10,44 +10,44 @@ use serde::{Deserialize, Serialize};
 use squall_cluster::{ClientCommand, ClientProcess, Cluster, ProcessState};
 use squall_process::faults::taps::Askers;
 
-/// How long to wait for a command to exit, and how often to check.
+/// How long to wait for a command to exit.
 const PATIENCE: Duration = Duration::from_secs(5);
 const LOOK: Duration = Duration::from_millis(10);
 
-/// The background commands. Dropping this ends them.
+/// The background commands of an arm. Dropping this value kills them.
 #[derive(Default)]
 pub struct Commands {
     running: Mutex<BTreeMap<String, Running>>,
-    /// The numbers of those that have links of their own.
+    /// The client slot of each command that has its own links.
     slots: BTreeMap<String, usize>,
 }
 
 struct Running {
     process: ClientProcess,
-    /// How to start it again after a kill; `None` for a user's command, which is not started again.
+    /// The command to restart the process with after a kill, or `None` for a user command, which is not restarted.
     again: Option<ClientCommand>,
-    /// A fault has ended it. Healing starts it again, if it can be.
+    /// Whether a fault stopped the process. Healing the fault restarts it if it is restartable.
     ended_by_fault: bool,
-    /// How it ended, once that has been asked for.
+    /// The cached exit status.
     end: Option<End>,
 }
 
-/// The end of a command.
+/// The exit status of a command.
 #[derive(Clone)]
 struct End {
-    /// The exit code; -1 if a signal ended it.
+    /// The exit code, or -1 if a signal killed the process.
     code: i32,
-    /// The same in words, with the last line of its output.
+    /// A description of the exit, with the last line of output.
     text: String,
 }
 
 impl Running {
-    /// Whether it runs, or will run again.
+    /// Returns whether the process is running or will be restarted.
     fn goes_on(&self) -> bool {
         self.process.state() != ProcessState::Stopped || self.ended_by_fault && self.again.is_some()
     }
 
-    /// How it ended; `None` as long as it runs.
+    /// Returns the exit status, or `None` while the process is running.
     fn end(&mut self) -> Option<&End> {
         if self.end.is_none() {
             let code = self.process.ended().ok().flatten()?;
@@ -62,26 +62,26 @@ impl Running {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum CommandState {
-    /// It is running.
+    /// The process is running.
     Running,
-    /// It stopped itself, or was stopped (SIGSTOP).
+    /// The process is suspended by SIGSTOP, sent by itself or by a fault.
     Stopped,
-    /// It has ended.
+    /// The process has exited.
     Ended,
 }
 
 impl Commands {
-    /// No commands yet. These will have links of their own.
+    /// Creates an empty set. The commands named in `slots` will have their own links.
     pub fn with_slots(slots: BTreeMap<String, usize>) -> Self {
         Self { slots, ..Self::default() }
     }
 
-    /// Returns the number of a command that has links of its own.
+    /// Returns the client slot of a command that has its own links.
     pub fn slot(&self, name: &str) -> Option<usize> {
         self.slots.get(name).copied()
     }
 
-    /// Returns the numbers of all commands that have links of their own.
+    /// Returns the client slots of all commands that have their own links.
     pub fn slots(&self) -> impl Iterator<Item = usize> {
         self.slots.values().copied()
     }
@@ -90,13 +90,13 @@ impl Commands {
         self.running.lock()
     }
 
-    /// Adds a command; ends a previous one of the same name.
+    /// Adds a command, and kills any previous command with the same name.
     pub fn add(&self, name: &str, process: ClientProcess, again: Option<ClientCommand>) {
         let new = Running { process, again, ended_by_fault: false, end: None };
         self.running().insert(name.to_owned(), new);
     }
 
-    /// Returns how the apiservers know a program.
+    /// Returns the filter that matches the program's requests at the apiservers.
     pub(super) fn askers(&self, name: &str) -> Option<Askers> {
         let running = self.running();
         let command = running.get(name)?.again.as_ref()?;
@@ -108,7 +108,7 @@ impl Commands {
         })
     }
 
-    /// Waits until a command has exited; kills it on timeout.
+    /// Waits until a command has exited, and kills it after a timeout.
     pub async fn ended(&self, name: &str) -> anyhow::Result<()> {
         let start = Instant::now();
         while self.states().get(name).is_some_and(|state| *state != CommandState::Ended) {
@@ -120,7 +120,7 @@ impl Commands {
         Ok(())
     }
 
-    /// Starts a command again if it has exited and is one that can be started again.
+    /// Restarts a command if it has exited and is restartable.
     pub fn start_again(&self, name: &str, cluster: &Cluster) -> anyhow::Result<()> {
         let mut running = self.running();
         let Some(ended) = running.get_mut(name) else { return Ok(()) };
@@ -135,7 +135,8 @@ impl Commands {
         self.signalled(name, send, |_| {})
     }
 
-    /// Ends a command. Nobody may see that it has ended before it is known why.
+    /// Stops a command and marks it as stopped by a fault. Both happen under one lock, so the exit is never observed
+    /// without its cause.
     fn end(&self, name: &str, send: fn(&ClientProcess) -> anyhow::Result<()>) -> anyhow::Result<()> {
         self.signalled(name, send, |command| command.ended_by_fault = true)
     }
@@ -168,7 +169,7 @@ impl Commands {
         self.signal(name, ClientProcess::pause)
     }
 
-    /// SIGCONT.
+    /// Sends SIGCONT to a command.
     pub fn resume(&self, name: &str) -> anyhow::Result<()> {
         self.signal(name, ClientProcess::resume)
     }
@@ -183,20 +184,22 @@ impl Commands {
         self.running().iter().map(|(name, running)| (name.clone(), state(running))).collect()
     }
 
-    /// Returns the commands that have ended for good, and how.
+    /// Returns the commands that have exited and will not be restarted, with a description of each exit.
     pub fn gone(&self) -> BTreeMap<String, String> {
         let mut running = self.running();
         let gone = running.iter_mut().filter(|(_, command)| !command.goes_on());
         gone.filter_map(|(name, command)| Some((name.clone(), command.end()?.text.clone()))).collect()
     }
 
-    /// Whether any command runs, or will run again.
+    /// Returns whether any command is running or will be restarted.
     pub fn are_at_work(&self) -> bool {
         self.running().values().any(Running::goes_on)
     }
 
-    /// Returns how a program of the scenario's own failed: it ended by itself, with an error. That is no failure while
-    /// another process of the same program goes on, as after a lost election, nor if its end is in `expected`.
+    /// Describes the failure if a program started by a `run` step has exited on its own with an error.
+    ///
+    /// An exit is not a failure if the command is listed in `expected`, or if another process of the same program is
+    /// still running, as after a lost leader election.
     pub fn failure(&self, expected: &BTreeSet<String>) -> Option<String> {
         let mut running = self.running();
         let program = |command: &Running| command.again.as_ref().and_then(|again| again.program.clone());

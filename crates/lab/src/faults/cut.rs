@@ -1,4 +1,4 @@
-//! A link that carries nothing.
+//! The `cut` fault: blocks or resets all traffic on a link.
 
 use std::fmt::{self, Display};
 
@@ -12,7 +12,7 @@ use super::kind::{Effect, FaultKind, Injector, Track};
 use super::links::{arrow, ends_in_words};
 use crate::help::examples_below;
 
-/// Drops or resets what is sent between two ends.
+/// Drops the traffic between two ends, or resets their connections.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
@@ -28,11 +28,11 @@ pub struct Cut {
     /// The other end
     #[serde(default)]
     to: LinkEnd,
-    /// Reset connections, instead of letting them hang
+    /// Reset connections instead of letting them hang
     #[serde(default)]
     #[arg(long)]
     reset: bool,
-    /// Drop only what the first end sends to the second
+    /// Drop only traffic from the first end to the second
     #[serde(default)]
     #[arg(long)]
     one_way: bool,
@@ -68,7 +68,7 @@ impl FaultKind for Cut {
 }
 
 impl Cut {
-    /// Between two ends, both ways.
+    /// Cuts the link between two ends in both directions.
     #[must_use]
     pub fn between(from: LinkEnd, to: LinkEnd) -> Self {
         Self { from, to, reset: false, one_way: false }
@@ -80,7 +80,7 @@ impl Cut {
         Self { one_way: true, ..self }
     }
 
-    /// With connections that are reset instead of left hanging.
+    /// Resets connections instead of letting them hang.
     #[must_use]
     pub fn reset(self) -> Self {
         Self { reset: true, ..self }

@@ -1,4 +1,4 @@
-//! A disk that takes no more bytes.
+//! The `fullDisk` fault: an apiserver's disk rejects all writes.
 
 use std::fmt::{self, Display};
 
@@ -24,7 +24,7 @@ pub struct FullDisk {
     of: Victim,
 }
 
-const UNIT: &str = "writes refused";
+const UNIT: &str = "writes rejected";
 
 impl FaultKind for FullDisk {
     const FORM: &'static str = "VICTIM";

@@ -1,4 +1,4 @@
-//! The harm of a fault to the requests of services, by the members and the links that it breaks.
+//! Determines how a fault affects requests to Services, from the members and links that it targets.
 
 use std::collections::BTreeSet;
 
@@ -10,32 +10,33 @@ fn node(member: &MemberName) -> String {
     format!("node-{}", member.index)
 }
 
-/// The nodes that have a member of a role.
+/// Returns the nodes on which one of `members` has `role`.
 fn nodes(members: &[MemberName], role: Role) -> BTreeSet<String> {
     members.iter().filter(|member| member.role == role).map(node).collect()
 }
 
-/// A signal to members, of `all` that there are. `of_nodes` is what it does to nodes.
+/// Returns the harm of signalling `members` in a cluster of `all` members. `node_harm` builds the harm for the nodes
+/// whose pods are affected.
 pub fn of_processes(of_nodes: fn(BTreeSet<String>) -> Harm, members: &[MemberName], all: &[MemberName]) -> Harm {
     let every_node = || nodes(all, Role::Kubelet);
     let count = |among: &[MemberName]| among.iter().filter(|member| member.role == Role::Apiserver).count();
     let (runtimes, kubelets) = (nodes(members, Role::Runtime), nodes(members, Role::Kubelet));
     if members.iter().any(|member| matches!(member.role, Role::Links | Role::Crowd)) {
-        // Connections between nodes go through the one, and the other is all nodes.
+        // The link proxy carries all traffic between nodes, and the multi-node kubelet runs all nodes.
         of_nodes(every_node())
     } else if !runtimes.is_empty() {
         of_nodes(runtimes)
     } else if !kubelets.is_empty() {
         Harm::Deafens(kubelets)
     } else if count(members) * 2 >= count(all) && count(members) > 0 {
-        // Without a quorum, nobody learns of a change.
+        // Without a quorum, no node learns of endpoint changes.
         Harm::Deafens(every_node())
     } else {
         Harm::ControlPlane
     }
 }
 
-/// A fault of the links between these ends; `None` is any end.
+/// Returns the harm of a fault on `links`. An end of `None` matches any end.
 pub fn of_links(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[MemberName]) -> Harm {
     let kubelet = |end: &Option<End>| match end {
         Some(End::Member(member)) if member.role == Role::Kubelet => Some(node(member)),
@@ -54,7 +55,7 @@ pub fn of_links(link: &LinkFault, links: &[(Option<End>, Option<End>)], all: &[M
     }
 }
 
-/// Watch events that are held back from members.
+/// Returns the harm of withholding watch events from `members`.
 pub fn of_watches(watch: &WatchFault, members: &[MemberName]) -> Harm {
     let kubelets = nodes(members, Role::Kubelet);
     match matches!(watch.kind.as_str(), "" | "EndpointSlice" | "Service") && !kubelets.is_empty() {

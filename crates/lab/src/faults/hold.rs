@@ -1,4 +1,4 @@
-//! Watch events that are held back or delayed.
+//! The `hold` fault: withholds or delays watch events.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};
 use super::victim::watchers;
 use crate::help::examples;
 
-/// Holds watch events back, until it is healed or for a while.
+/// Withholds watch events until the fault is healed, or delays each event.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples(&[
@@ -35,7 +35,7 @@ pub struct Hold {
     #[serde(default)]
     #[arg(long, default_value = "", hide_default_value = true)]
     object: String,
-    /// Delay of each event; events follow each other [default: until healed]
+    /// Delay of each event; the delays add up [default: until healed]
     #[serde(default, with = "duration")]
     #[arg(long, default_value = "0", hide_default_value = true, value_parser = duration::parse)]
     delay: Duration,
@@ -44,7 +44,7 @@ pub struct Hold {
 fn parse_kind(word: &str) -> Result<String, String> {
     match word.is_empty() || Kind::ALL.iter().any(|known| known.info().kind == word) {
         true => Ok(word.to_owned()),
-        false => Err(format!("unknown kind {word:?}; a kind is like Pod or EndpointSlice")),
+        false => Err(format!("unknown kind {word:?}; expected a kind such as Pod or EndpointSlice")),
     }
 }
 

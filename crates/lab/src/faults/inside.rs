@@ -1,4 +1,5 @@
-//! Faults that a process makes in itself when it is asked to: its disk, its clock, its watches; and the links of the proxy.
+//! Faults that a process injects into itself on request: disk, clock and watch faults in members, and link faults in
+//! the link proxy.
 
 use std::time::{Duration, Instant};
 
@@ -10,48 +11,48 @@ use squall_referee::evidence::{Harm, Receipt};
 use super::harm::of_watches;
 use super::{NotThere, Scene, Victim};
 
-/// A process that does not answer is asked to heal for so long.
+/// How long to retry healing a fault in a process that does not respond.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// A process that does not answer is asked to break for so long: it may be starting.
+/// How long to retry injecting a fault into a process that does not respond, because it may still be starting.
 const STARTING: Duration = Duration::from_secs(3);
 const RETRY: Duration = Duration::from_millis(200);
 
-/// A fault that members are to make in themselves.
+/// A fault that members inject into themselves.
 pub struct InsideFault<'a> {
     /// The members.
     pub of: &'a Victim,
     /// The fault.
     pub what: What,
-    /// The unit of its receipt: `fsyncs held up`.
+    /// The unit of the count in the receipt, such as `fsyncs held up`.
     pub unit: &'static str,
-    /// Whether a member lives through it.
+    /// Whether a member is expected to survive the fault.
     pub survival: Survival,
 }
 
-/// Whether a member lives through a fault.
+/// Whether a member is expected to survive a fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Survival {
-    /// A member that ends has failed.
+    /// The member must survive. An exit is a failure.
     Expected,
-    /// The fault may end a member; healing starts it again.
+    /// The fault may make the member exit. Healing restarts the member.
     MayEnd,
 }
 
-/// Every process that was asked, and the unit of their receipts.
+/// The injections that make up one fault.
 #[derive(Default)]
 pub struct Injections {
-    /// Each of them.
+    /// One injection per member or link.
     pub all: Vec<Injection>,
-    /// The unit of the counts; `None`: the process reports in its own words.
+    /// The unit of the receipt counts, or `None` to use the text that the process reports.
     pub unit: Option<&'static str>,
-    /// Members that may have to be started again.
+    /// Whether healing may have to restart members.
     pub may_end: bool,
-    /// Returns its harm to the requests of services.
+    /// How the fault affects requests to Services.
     pub harm: Harm,
 }
 
 impl Injections {
-    /// The names of the members, or of the ends of links.
+    /// Returns the names of the affected members or links.
     pub fn victims(&self) -> Vec<String> {
         self.all.iter().map(|injection| injection.of.clone()).collect()
     }
@@ -59,17 +60,17 @@ impl Injections {
 
 /// A fault that a process has injected on request.
 pub struct Injection {
-    /// The process's switch for faults.
+    /// The client for the process's fault API.
     pub switch: Switch,
     /// The fault's name in that process.
     pub name: String,
-    /// The member or the link, in words.
+    /// The name of the member or link.
     pub of: String,
-    /// The member; `None` for a link.
+    /// The member, or `None` for a link.
     pub member: Option<MemberName>,
 }
 
-/// Asks each member. If one cannot be asked, the others are healed again.
+/// Injects the fault into each member. If one injection fails, the earlier injections are healed.
 pub async fn inject(fault: &InsideFault<'_>, name: &str, scene: &Scene<'_>) -> anyhow::Result<Injections> {
     let InsideFault { of, what, unit, survival } = fault;
     let members = scene.members(of).await?;
@@ -79,7 +80,7 @@ pub async fn inject(fault: &InsideFault<'_>, name: &str, scene: &Scene<'_>) -> a
     };
     let may_end = *survival == Survival::MayEnd;
     let mut injections = Injections { all: Vec::new(), unit: Some(unit), may_end, harm };
-    // A node is broken in its kubelet, which has watches and a clock; its runtime has neither.
+    // Only a node's kubelet has watches and a clock, so skip its runtime.
     for member in members.into_iter().filter(|member| member.role != Role::Runtime) {
         let switch = scene.cluster.lock().await.switch(member)?;
         let fault = squall_process::faults::Fault { name: name.to_owned(), what: Some(what.clone()) };
@@ -88,7 +89,7 @@ pub async fn inject(fault: &InsideFault<'_>, name: &str, scene: &Scene<'_>) -> a
                 let of = member.to_string();
                 injections.all.push(Injection { switch, name: name.to_owned(), of, member: Some(member) });
             }
-            // Another fault has ended it; the others are still affected.
+            // Another fault stopped this member. Continue with the others.
             Err(error) if error.is::<NotThere>() => {}
             Err(error) => {
                 heal(injections, scene, |_| true).await?;
@@ -100,7 +101,7 @@ pub async fn inject(fault: &InsideFault<'_>, name: &str, scene: &Scene<'_>) -> a
     Ok(injections)
 }
 
-/// Asks one member; retries while it is starting.
+/// Injects the fault into one member, and retries while the member is starting.
 async fn ask(
     member: MemberName,
     switch: &Switch,
@@ -124,7 +125,8 @@ async fn ask(
     }
 }
 
-/// Heals all of them; `enough` judges by each that bit or did not whether the fault bit.
+/// Heals all injections. `took_effect` decides from the result of each injection whether the fault as a whole took
+/// effect.
 pub async fn heal(
     injections: Injections,
     scene: &Scene<'_>,
@@ -141,7 +143,7 @@ pub async fn heal(
         }
         let (bit, text) = match healed(one).await {
             Ok(receipt) => (receipt.count > 0, in_words(&receipt, injections.unit)),
-            Err(SwitchError::NoSuchFault(_)) => (false, "it restarted meanwhile, and lost its receipt".to_owned()),
+            Err(SwitchError::NoSuchFault(_)) => (false, "the process restarted and lost its receipt".to_owned()),
             Err(error) => {
                 failed = true;
                 (false, format!("no receipt: {error:#}"))
@@ -153,12 +155,12 @@ pub async fn heal(
     Ok(Receipt { bit: enough(&bits), failed, text: texts.join("; ") })
 }
 
-/// A receipt of a process, in words.
+/// Describes the receipt of a process.
 pub fn in_words(receipt: &squall_process::faults::Receipt, unit: Option<&str>) -> String {
     unit.map_or_else(|| receipt.text.clone(), |unit| format!("{} {unit}", receipt.count))
 }
 
-/// Heals one. A frozen process answers when it resumes: it is asked again until then.
+/// Heals one injection. Retries while the process does not respond, because a frozen process responds once it resumes.
 async fn healed(one: &Injection) -> Result<squall_process::faults::Receipt, SwitchError> {
     let start = Instant::now();
     loop {
@@ -169,7 +171,7 @@ async fn healed(one: &Injection) -> Result<squall_process::faults::Receipt, Swit
     }
 }
 
-/// Starts a member again that has ended, as the fault was to make it.
+/// Restarts the member if the fault made it exit, and returns the receipt text.
 async fn started_again(one: &Injection, scene: &Scene<'_>) -> anyhow::Result<Option<String>> {
     let Some(member) = one.member else { return Ok(None) };
     let mut cluster = scene.cluster.lock().await;
@@ -177,5 +179,5 @@ async fn started_again(one: &Injection, scene: &Scene<'_>) -> anyhow::Result<Opt
         return Ok(None);
     }
     cluster.start(member)?;
-    Ok(Some(format!("{member}: it exited and was restarted")))
+    Ok(Some(format!("{member}: exited and was restarted")))
 }

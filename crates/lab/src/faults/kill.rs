@@ -1,4 +1,4 @@
-//! SIGKILL.
+//! The `kill` fault: sends SIGKILL.
 
 use std::fmt::{self, Display};
 
@@ -11,7 +11,7 @@ use super::kind::{FaultKind, Injector, Track};
 use super::processes::{AfterCommand, CommandSignal, Signal, has_ended, start_if_ended};
 use super::{Commands, Target, Victim};
 
-/// Kills its victims at the same moment.
+/// Kills all victims at the same time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(transparent)]
 pub struct Kill {

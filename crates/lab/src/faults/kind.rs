@@ -1,4 +1,4 @@
-//! The parts of a fault: its words, its effect, its receipt and how a random run draws it.
+//! The [`FaultKind`] trait that every fault implements, and the types that it uses.
 
 use std::fmt::Display;
 
@@ -10,46 +10,46 @@ use super::inside::InsideFault;
 use super::processes::{CommandSignal, Signal};
 use super::victim::{LinkEnd, Victim};
 
-/// A kind of fault. The type's fields are its parameters, in scenarios (serde) and on the command line (clap); its
-/// `Display` names it in reports.
+/// A kind of fault. The type's fields are the fault's parameters in scenarios (serde) and on the command line (clap).
+/// Its [`Display`] implementation names the fault in reports.
 pub trait FaultKind: Display + Sized {
-    /// Its parameters in a scenario, as the guide shows them.
+    /// The parameters in a scenario, as shown in the guide.
     const FORM: &'static str;
-    /// Its effect in a sentence: the help text, and the guide's.
+    /// A one-sentence description for the help and the guide.
     const EFFECT: &'static str;
-    /// The track of a random run that draws it.
+    /// The track on which random runs schedule the fault.
     const TRACK: Track;
-    /// Its weight among the faults of its track.
+    /// The fault's relative probability within its track.
     const WEIGHT: u32;
 
-    /// The injector, with its orders.
+    /// Returns the injector for this fault, with its parameters.
     fn injector(&self) -> Injector<'_>;
 
-    /// Draws one for a random run.
+    /// Generates a fault with random parameters.
     fn draw(random: &mut Rng) -> Self;
 
-    /// Recognises it in the process that it breaks. Faults of processes leave nothing there to recognise.
+    /// Describes a fault that a process reports, if it is of this kind. Faults that send signals are never reported.
     fn recognise(_what: &What) -> Option<Effect> {
         None
     }
 }
 
-/// Faults of one track follow each other in a random run; the tracks run side by side.
+/// A sequence of faults in a random run. The faults of one track never overlap, and the tracks run in parallel.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Track {
-    /// Processes that end or freeze.
+    /// Faults that stop or freeze processes.
     Processes,
-    /// Everything else.
+    /// All other faults.
     Others,
 }
 
-/// The injector of a fault, with its orders.
+/// The mechanism that injects a fault, with its parameters.
 pub enum Injector<'a> {
-    /// Signal members.
+    /// Sends a signal to members.
     Process(&'static Signal, &'a Victim),
-    /// Signal a command.
+    /// Sends a signal to a command.
     Command(&'static CommandSignal, &'a str),
-    /// Break the links between two ends.
+    /// Disrupts the links between two ends.
     Link {
         /// One end.
         from: &'a LinkEnd,
@@ -58,22 +58,23 @@ pub enum Injector<'a> {
         /// The fault, without its ends.
         fault: LinkFault,
     },
-    /// Ask members to break themselves.
+    /// Enables a fault inside members.
     Inside(InsideFault<'a>),
-    /// Rule on the requests of a client.
+    /// Intercepts the requests of a client.
     Api(&'a Requests),
 }
 
-/// A fault in force, in words.
+/// The description of an active fault.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Effect {
-    /// The broken part, in words: `the disk is full`.
+    /// What is broken, such as `the disk is full`.
     pub text: String,
-    /// The unit that its receipt counts: `writes refused`. `None`: the process says it in its own words.
+    /// The unit of the receipt count, such as `writes rejected`, or `None` to use the text that the process reports.
     pub unit: Option<&'static str>,
 }
 
-/// A duration as the processes take it. At least one millisecond, since zero means something else.
+/// Converts a duration to milliseconds for the fault API. A non-zero duration becomes at least 1, because 0 has a
+/// special meaning.
 pub fn milliseconds(duration: std::time::Duration) -> u64 {
     if duration.is_zero() { 0 } else { u64::try_from(duration.as_millis()).unwrap_or(u64::MAX).max(1) }
 }

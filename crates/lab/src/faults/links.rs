@@ -1,4 +1,4 @@
-//! Faults of links: the link-proxy makes them.
+//! Injects link faults through the link proxy.
 
 use squall_cluster::End;
 use squall_process::faults::{LinkFault, What};
@@ -7,24 +7,24 @@ use super::harm::of_links;
 use super::inside::{Injection, Injections, heal};
 use super::{LinkEnd, Scene};
 
-/// The arrow between the ends of a link in reports.
+/// Returns the arrow that reports show between the ends of a link.
 pub fn arrow(one_way: bool) -> &'static str {
     if one_way { "→" } else { "↔" }
 }
 
-/// The ends of a link fault that was found in the link-proxy.
+/// Formats the ends of a link fault that the link proxy reports.
 pub fn ends_in_words(link: &LinkFault) -> String {
     let end = |text: &str| if text.is_empty() { "any".to_owned() } else { text.to_owned() };
     format!("{} {} {}", end(&link.from), arrow(link.one_way), end(&link.to))
 }
 
-/// Each sender with each receiver, but none with itself.
+/// Pairs each sender with each receiver other than itself.
 fn pairs(senders: &[Option<End>], receivers: &[Option<End>]) -> Vec<(Option<End>, Option<End>)> {
     let all = senders.iter().flat_map(|from| receivers.iter().map(move |to| (*from, *to)));
     all.filter(|(from, to)| from.is_none() || from != to).collect()
 }
 
-/// Breaks the links between all ends that are meant now.
+/// Injects the fault on all links between the members that `from` and `to` currently resolve to.
 pub async fn inject(
     from: &LinkEnd,
     to: &LinkEnd,

@@ -1,9 +1,13 @@
-//! The faults that can be injected: one file for each, and one line in the list below. Scenarios, `squall fault`,
-//! random runs, the guide's table and the shell completion all read that list.
+//! The faults that can be injected. Each fault has one file and one line in the `faults!` list below. Scenarios,
+//! `squall fault`, random runs, the table in the guide and shell completion all use that list.
 //!
-//! `kind` says what a fault has to provide. The injectors do the work: `processes` signals, `links` cuts and slows, `inside`
-//! asks a process to break itself, and `api` rules on single requests. `harm` is what that does to the requests of services. `victim` names members, `scene` finds them at the moment of the fault, `commands` are
-//! the processes that an arm started. `by_hand` is for a running cluster.
+//! - `kind` defines the trait that every fault implements.
+//! - The injectors do the work: `processes` sends signals, `links` cuts and slows links, `in_process` enables faults
+//!   inside a member, and `api` intercepts individual requests.
+//! - `harm` determines how a fault affects requests to Services.
+//! - `victim` names the members to target, and `context` resolves those names when the fault is injected.
+//! - `commands` tracks the processes that an arm started.
+//! - [`manual`] handles faults that a user injects into a running cluster.
 
 pub mod by_hand;
 mod commands;
@@ -50,47 +54,47 @@ pub use victim::{LinkEnd, Target, Victim};
 
 use kind::Injector;
 
-/// How often a fault that needs it is attended to.
+/// How often an active API fault is polled.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// The victim of a fault is not running: another fault ended it, or it has not started yet.
+/// The target of a fault is not running: another fault stopped it, or it has not started yet.
 #[derive(Debug, thiserror::Error)]
 #[error("{0} is not running")]
 pub struct NotThere(String);
 
-/// A fault in force.
+/// A fault that has been injected and not yet healed.
 pub enum Active {
     /// Processes that were signalled.
     Process(processes::Signalled),
     /// A command that was signalled.
     Command(processes::SignalledCommand),
-    /// Links: one of them has to bite.
+    /// Link faults. At least one of them must take effect.
     Links(inside::Injections),
-    /// Members that break themselves: all of them have to.
+    /// Faults inside members. All of them must take effect.
     Inside(inside::Injections),
-    /// Requests that the lab rules on, for as long as this lives.
+    /// A tap that intercepts requests until it is dropped.
     Api(Box<api::Tapped>),
 }
 
-/// A fault as the list has it.
+/// The description of one fault type in the list of all faults.
 pub struct Row {
-    /// Its word in a scenario: `slowDisk`.
+    /// The fault's key in a scenario, such as `slowDisk`.
     pub word: String,
-    /// Its parameters in a scenario: `{of, sync}`.
+    /// The fault's parameters in a scenario, such as `{of, sync}`.
     pub form: &'static str,
-    /// Its effect in a sentence, as the help shows it.
+    /// A one-sentence description for the help.
     pub effect: &'static str,
-    /// The track of a random run that draws it.
+    /// The track on which random runs schedule the fault.
     pub track: Track,
-    /// Its weight among the faults of its track.
+    /// The fault's relative probability within its track.
     pub weight: u32,
-    /// Draws one for a random run.
+    /// Generates a random fault of this type.
     pub draw: fn(&mut Rng) -> Fault,
-    /// Recognises it in the process that it breaks.
+    /// Describes a fault that a process reports, if it is of this type.
     recognise: fn(&What) -> Option<Effect>,
 }
 
-/// Makes [`Fault`] and [`all`] of the modules above: each has a type of this name, which implements [`FaultKind`].
+/// Generates [`Fault`] and [`all`] from the modules above. Each module defines a type that implements [`FaultKind`].
 macro_rules! faults {
     ($($name:ident => $module:ident),* $(,)?) => {
         /// A fault with its parameters.
@@ -119,7 +123,8 @@ macro_rules! faults {
                 }
             }
 
-            /// Its word on the command line, which begins the names of faults: `slow-disk`.
+            /// Returns the fault's subcommand name, such as `slow-disk`. It is also the prefix of generated fault
+            /// names.
             #[must_use]
             pub fn name(&self) -> String {
                 let name = match self {
@@ -129,7 +134,7 @@ macro_rules! faults {
             }
         }
 
-        /// Every fault.
+        /// Returns all fault types.
         #[must_use]
         pub fn all() -> Vec<Row> {
             vec![$(Row {
@@ -160,7 +165,7 @@ faults! {
     Api => api,
 }
 
-/// The words of a type's name, in lower case.
+/// Splits a type name into lower-case words.
 fn words(name: &str) -> Vec<String> {
     let mut words: Vec<String> = Vec::new();
     for letter in name.chars() {
@@ -178,7 +183,7 @@ fn camel_case(name: &str) -> String {
 }
 
 impl Fault {
-    /// The command that it breaks or cuts off, if it names one.
+    /// Returns the name of the command that the fault targets, if any.
     #[must_use]
     pub fn command(&self) -> Option<&str> {
         match self.injector() {
@@ -191,18 +196,18 @@ impl Fault {
         }
     }
 
-    /// Says what is wrong with parameters that are right one by one.
+    /// Checks that the parameters are consistent with each other.
     pub fn check(&self) -> Result<(), String> {
         if let Injector::Api(api) = self.injector() { api.deed().map(drop) } else { Ok(()) }
     }
 
-    /// Whether it is in force only while [`Active::during`] runs.
+    /// Returns whether the fault only works while [`Active::poll_during`] runs.
     #[must_use]
     pub fn is_attended(&self) -> bool {
         matches!(self.injector(), Injector::Api(_))
     }
 
-    /// Whether it breaks links, which a cluster can be made without.
+    /// Returns whether the fault needs links, which are optional in a cluster.
     #[must_use]
     pub fn needs_links(&self) -> bool {
         match self.injector() {
@@ -211,7 +216,7 @@ impl Fault {
         }
     }
 
-    /// Injects it.
+    /// Injects the fault.
     pub async fn inject(&self, name: &str, scene: &Scene<'_>) -> anyhow::Result<Active> {
         match self.injector() {
             Injector::Process(signal, victim) => processes::signal(signal, victim, scene).await.map(Active::Process),
@@ -226,7 +231,7 @@ impl Fault {
 }
 
 impl Active {
-    /// The members and commands that it broke.
+    /// Returns the names of the affected members and commands.
     #[must_use]
     pub fn victims(&self) -> Vec<String> {
         match self {
@@ -237,17 +242,17 @@ impl Active {
         }
     }
 
-    /// Keeps it in force until something else is over.
+    /// Keeps the fault active until `other` completes.
     pub async fn during(&mut self, scene: &Scene<'_>, other: impl Future<Output = ()>) {
         let Self::Api(tapped) = self else { return other.await };
         let mut other = std::pin::pin!(other);
-        // Its work is never given up in the middle: a client that was killed has to start again.
+        // Never cancel a poll midway: a client that it killed must be restarted.
         while tokio::time::timeout(LOOK, &mut other).await.is_err() {
             tapped.attend(scene).await;
         }
     }
 
-    /// Its harm to the requests of services.
+    /// Returns how the fault affects requests to Services.
     #[must_use]
     pub fn harm(&self) -> Harm {
         match self {
@@ -257,7 +262,7 @@ impl Active {
         }
     }
 
-    /// Heals it, and reports its effect.
+    /// Heals the fault and reports its effect.
     pub async fn heal(self, scene: &Scene<'_>) -> anyhow::Result<Receipt> {
         match self {
             Self::Process(signalled) => Ok(signalled.heal(scene).await),
@@ -269,7 +274,7 @@ impl Active {
     }
 }
 
-/// The effect of a fault that was found in a process, in words.
+/// Describes a fault that a process reports.
 fn recognise(what: &What) -> Option<Effect> {
     all().iter().find_map(|row| (row.recognise)(what))
 }

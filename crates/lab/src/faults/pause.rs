@@ -1,4 +1,4 @@
-//! SIGSTOP.
+//! The `pause` fault: sends SIGSTOP.
 
 use std::fmt::{self, Display};
 
@@ -12,7 +12,7 @@ use super::kind::{FaultKind, Injector, Track};
 use super::processes::{AfterCommand, CommandSignal, Signal, each};
 use super::{Commands, Target, Victim};
 
-/// Freezes its victims: they answer nothing, and nobody closes their connections.
+/// Freezes the victims. They stop responding, but their connections stay open.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(transparent)]
 pub struct Pause {
@@ -26,7 +26,7 @@ const SIGNAL: Signal = Signal {
     harm: Harm::Silences,
     send: |cluster, members| each(members, |member| cluster.pause(member)),
     has_landed: |cluster, member, _| cluster.state(member).0 == ProcessState::Paused,
-    // A member that was killed meanwhile has nothing to resume.
+    // A member that was killed in the meantime cannot be resumed.
     heal: |cluster, member| match cluster.state(member).0 {
         ProcessState::Paused => cluster.resume(member),
         ProcessState::Running | ProcessState::Stopped => Ok(()),

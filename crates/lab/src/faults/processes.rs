@@ -1,4 +1,4 @@
-//! Faults that signal processes: members, and commands that an arm started.
+//! Faults that send signals to members or to the commands that an arm started.
 
 use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
@@ -10,73 +10,75 @@ use squall_referee::evidence::{Harm, Receipt};
 use super::harm::of_processes;
 use super::{Commands, NotThere, Scene, Victim};
 
-/// The system takes a moment to end or stop a process: it is looked at so often, at this interval.
+/// A signal takes a moment to take effect, so the process state is polled up to this many times.
 const LOOKS: usize = 100;
 const LOOK: Duration = Duration::from_millis(10);
 
-/// A signal to members, its healing and the sign that it has landed.
+/// A signal for members: how to send it, how to confirm its effect, and how to heal it.
 pub struct Signal {
-    /// The state of a victim in a receipt: `frozen`.
+    /// The effect as described in a receipt, such as `frozen`.
     pub done: &'static str,
-    /// Returns its harm to the requests of services on the nodes that it reaches.
+    /// Returns the harm to Service requests on the given nodes.
     pub harm: fn(BTreeSet<String>) -> Harm,
-    /// Signals all of them. A member that cannot be signalled does not spare the others; its error goes into the receipt.
+    /// Signals all members. If signalling one member fails, the others are still signalled and the error goes into the
+    /// receipt.
     pub send: fn(&mut Cluster, &[MemberName]) -> Vec<anyhow::Error>,
-    /// Whether a member is in the wanted state. The pid is the one that it had before.
+    /// Returns whether the signal has taken effect on a member. The last argument is the member's PID before the
+    /// signal.
     pub has_landed: fn(&Cluster, MemberName, Option<i32>) -> bool,
-    /// Heals one of them.
+    /// Heals one member.
     pub heal: fn(&mut Cluster, MemberName) -> anyhow::Result<()>,
 }
 
-/// A signal to a command.
+/// A signal for a command.
 pub struct CommandSignal {
-    /// The state of the command in a receipt.
+    /// The effect as described in a receipt.
     pub done: &'static str,
-    /// Signals the command of a name.
+    /// Signals the command with the given name.
     pub send: fn(&Commands, &str) -> anyhow::Result<()>,
-    /// Its healing.
+    /// How to heal the command.
     pub after: AfterCommand,
 }
 
-/// The healing of a command.
+/// How to heal a signalled command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AfterCommand {
-    /// SIGCONT.
+    /// Send SIGCONT.
     Resume,
-    /// A program of the scenario's own starts again; a command of a user does not.
+    /// Restart the command if a `run` step started it. User commands are not restarted.
     StartAgain,
 }
 
-/// Members that were signalled.
+/// An active signal fault on members.
 pub struct Signalled {
     signal: &'static Signal,
     members: Vec<MemberName>,
-    /// Returns its harm to the requests of services.
+    /// How the fault affects requests to Services.
     pub harm: Harm,
     since: Instant,
-    /// The members that were seen in the wanted state.
+    /// The members on which the signal was confirmed to take effect.
     landed: Vec<String>,
     trouble: Vec<String>,
 }
 
-/// A command that was signalled.
+/// An active signal fault on a command.
 pub struct SignalledCommand {
     signal: &'static CommandSignal,
     name: String,
     since: Instant,
 }
 
-/// Acts on each member; returns an error for each that failed.
+/// Calls `act` for each member and returns the errors.
 pub fn each(members: &[MemberName], mut act: impl FnMut(MemberName) -> anyhow::Result<()>) -> Vec<anyhow::Error> {
     members.iter().filter_map(|member| Some(act(*member).err()?.context(member.to_string()))).collect()
 }
 
-/// Whether a member has ended.
+/// Returns whether a member has exited.
 pub fn has_ended(cluster: &Cluster, member: MemberName, _: Option<i32>) -> bool {
     cluster.state(member).0 == ProcessState::Stopped
 }
 
-/// Starts a member, unless another fault has brought it back.
+/// Starts a member, unless another fault has already restarted it.
 pub fn start_if_ended(cluster: &mut Cluster, member: MemberName) -> anyhow::Result<()> {
     match cluster.state(member).0 {
         ProcessState::Stopped => cluster.start(member),
@@ -84,11 +86,11 @@ pub fn start_if_ended(cluster: &mut Cluster, member: MemberName) -> anyhow::Resu
     }
 }
 
-/// Signals the members that a victim means now.
+/// Signals the members that `victim` currently resolves to.
 pub async fn signal(signal: &'static Signal, victim: &Victim, scene: &Scene<'_>) -> anyhow::Result<Signalled> {
     let mut members = scene.members(victim).await?;
     let mut cluster = scene.cluster.lock().await;
-    // Another fault may have ended some of them: it starts those again.
+    // Skip the members that another fault has stopped. That fault restarts them.
     members.retain(|member| cluster.state(*member).0 != ProcessState::Stopped);
     ensure!(!members.is_empty(), NotThere(victim.to_string()));
     let before: Vec<Option<i32>> = members.iter().map(|member| cluster.state(*member).1).collect();
@@ -110,7 +112,7 @@ pub async fn signal(signal: &'static Signal, victim: &Victim, scene: &Scene<'_>)
 }
 
 impl Signalled {
-    /// The names of the members.
+    /// Returns the names of the members.
     pub fn victims(&self) -> Vec<String> {
         self.members.iter().map(MemberName::to_string).collect()
     }
@@ -139,7 +141,7 @@ pub fn signal_command(
 }
 
 impl SignalledCommand {
-    /// The command's name.
+    /// Returns the command's name.
     pub fn victims(&self) -> Vec<String> {
         vec![format!("command {}", self.name)]
     }

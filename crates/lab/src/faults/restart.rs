@@ -1,4 +1,4 @@
-//! SIGTERM, and a start at once.
+//! The `restart` fault: sends SIGTERM and starts the process again immediately.
 
 use std::fmt::{self, Display};
 
@@ -11,7 +11,7 @@ use super::Victim;
 use super::kind::{FaultKind, Injector, Track};
 use super::processes::{Signal, each};
 
-/// Restarts its victims, one after the other.
+/// Restarts the victims one at a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(transparent)]
 pub struct Restart {

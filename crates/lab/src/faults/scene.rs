@@ -1,4 +1,4 @@
-//! Resolves victims to members at the moment of the fault.
+//! Resolves victims to members at the time when a fault is injected.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 
 use super::{Commands, LinkEnd, Victim};
 
-/// The targets that a fault can affect.
+/// The cluster and commands that a fault can affect.
 pub struct Scene<'a> {
     /// The cluster under test.
     pub cluster: &'a Mutex<Cluster>,
@@ -19,7 +19,7 @@ pub struct Scene<'a> {
     pub client: &'a Client,
     /// The background commands of the arm.
     pub commands: &'a Commands,
-    /// The number of the arm's own client, for its links.
+    /// The client slot of the arm, which identifies its links.
     pub slot: usize,
 }
 
@@ -27,12 +27,12 @@ fn of_role(members: &[MemberName], role: Role) -> Vec<MemberName> {
     members.iter().copied().filter(|member| member.role == role).collect()
 }
 
-/// The processes of a node.
+/// Returns the members that make up a node.
 fn of_node(index: usize) -> Vec<MemberName> {
     [Role::Runtime, Role::Kubelet].map(|role| MemberName { role, index }).to_vec()
 }
 
-/// Returns the number of the node that is named most often; of several, the first.
+/// Returns the index of the node that occurs most often in `nodes`. The lowest index wins a tie.
 fn busiest<'a>(nodes: impl Iterator<Item = &'a str>) -> Option<usize> {
     let mut pods: BTreeMap<usize, usize> = BTreeMap::new();
     for index in nodes.filter_map(|node| node.strip_prefix("node-")?.parse().ok()) {
@@ -42,7 +42,7 @@ fn busiest<'a>(nodes: impl Iterator<Item = &'a str>) -> Option<usize> {
 }
 
 impl Scene<'_> {
-    /// Returns the members that a victim stands for now.
+    /// Returns the members that `victim` currently resolves to.
     pub async fn members(&self, victim: &Victim) -> anyhow::Result<Vec<MemberName>> {
         let all = self.cluster.lock().await.members();
         let found = match victim {
@@ -88,7 +88,7 @@ impl Scene<'_> {
             let nodes = pods.iter().filter(|pod| is_pod_active(pod)).map(|pod| pod.spec.node_name.as_str());
             busiest(nodes).ok_or_else(|| "no node has pods".to_owned())
         });
-        // Between the old pods and the new ones of `Recreate`, there are none.
+        // A `Recreate` rollout briefly has no pods, which is why this waits.
         found.await.context("finding the busiest node")
     }
 
@@ -100,7 +100,7 @@ impl Scene<'_> {
         Ok(wait_for("an elected controller-manager", || leaders::elected(self.client)).await?.0)
     }
 
-    /// Returns the ends of links that a place stands for now; `None` means any end.
+    /// Returns the link ends that `link_end` currently resolves to. `None` matches any end.
     pub async fn ends(&self, place: &LinkEnd) -> anyhow::Result<Vec<Option<End>>> {
         Ok(match place {
             LinkEnd::Any => vec![None],
@@ -109,7 +109,7 @@ impl Scene<'_> {
             }
             LinkEnd::Command(name) => {
                 let slot = self.commands.slot(name);
-                let slot = slot.with_context(|| format!("no program with links of its own is named {name}"))?;
+                let slot = slot.with_context(|| format!("no command named {name} has its own links"))?;
                 vec![Some(End::Client(slot))]
             }
             LinkEnd::Victim(victim @ (Victim::Node(_) | Victim::BusiestNode)) => {

@@ -1,4 +1,4 @@
-//! A link that is late, or carries little.
+//! The `slow` fault: adds latency to a link or limits its bandwidth.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -14,7 +14,7 @@ use super::kind::{Effect, FaultKind, Injector, Track, milliseconds};
 use super::links::{arrow, ends_in_words};
 use crate::help::examples_below;
 
-/// Delays what is sent between two ends, or limits its rate.
+/// Delays the traffic between two ends, or limits its rate.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 #[command(after_help = examples_below(
@@ -28,19 +28,19 @@ pub struct Slow {
     /// The other end
     #[serde(default)]
     to: LinkEnd,
-    /// Delay of everything that is sent
+    /// Delay added to all traffic
     #[serde(default, with = "duration")]
     #[arg(long, default_value = "0", value_parser = duration::parse)]
     delay: Duration,
-    /// Random extra delay, up to this much
+    /// Maximum random extra delay
     #[serde(default, with = "duration")]
     #[arg(long, default_value = "0", value_parser = duration::parse)]
     jitter: Duration,
-    /// Limit of bytes per second; 0 is no limit
+    /// Bandwidth limit in bytes per second (0 for no limit)
     #[serde(default)]
     #[arg(long, default_value_t = 0, hide_default_value = true)]
     bytes_per_second: u64,
-    /// Slow only what the first end sends to the second
+    /// Slow only traffic from the first end to the second
     #[serde(default)]
     #[arg(long)]
     one_way: bool,
@@ -83,7 +83,7 @@ impl FaultKind for Slow {
             parts.push(format!("up to {} ms of jitter", link.jitter_ms));
         }
         if link.bytes_per_second > 0 {
-            parts.push(format!("{} bytes a second", link.bytes_per_second));
+            parts.push(format!("{} bytes per second", link.bytes_per_second));
         }
         Some(Effect { text: format!("{}: {}", ends_in_words(link), parts.join(", ")), unit: None })
     }

@@ -1,4 +1,4 @@
-//! A disk whose fsyncs take longer.
+//! The `slowDisk` fault: delays each fsync of an apiserver.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -56,7 +56,7 @@ impl FaultKind for SlowDisk {
 }
 
 impl SlowDisk {
-    /// Of the members of a role.
+    /// Adds `sync` to each fsync of the victims.
     #[must_use]
     pub fn new(of: Victim, sync: Duration) -> Self {
         Self { of, sync }

@@ -1,4 +1,4 @@
-//! SIGKILL, and a torn log: a power cut in the middle of a write.
+//! The `tear` fault: simulates a power cut during a write, with SIGKILL and a torn log.
 
 use std::fmt::{self, Display};
 
@@ -12,7 +12,7 @@ use super::kind::{FaultKind, Injector, Track};
 use super::processes::{Signal, each, has_ended, start_if_ended};
 use super::victim::apiservers;
 
-/// Kills apiservers, and leaves something half written at the end of their logs.
+/// Kills apiservers and leaves a partially written record at the end of their logs.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(transparent)]
 pub struct Tear {

@@ -1,4 +1,4 @@
-//! SIGTERM.
+//! The `terminate` fault: sends SIGTERM.
 
 use std::fmt::{self, Display};
 
@@ -11,7 +11,7 @@ use super::kind::{FaultKind, Injector, Track};
 use super::processes::{AfterCommand, CommandSignal, Signal, each, has_ended, start_if_ended};
 use super::{Commands, Target, Victim};
 
-/// Asks its victims to end, one after the other.
+/// Terminates the victims gracefully, one at a time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, Args)]
 #[serde(transparent)]
 pub struct Terminate {
@@ -46,7 +46,7 @@ impl FaultKind for Terminate {
 }
 
 impl Terminate {
-    /// Of members.
+    /// Terminates these members.
     #[must_use]
     pub fn of(victim: Victim) -> Self {
         Self { victim: Target::Members(victim) }

@@ -1,4 +1,4 @@
-//! The victims of faults: members by name or by role, commands by name; and the ends of links.
+//! The targets of faults: members by name or role, commands by name, and the ends of links.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -10,7 +10,7 @@ use squall_cluster::{MemberName, Role};
 use super::kind::Injector;
 use super::processes::{CommandSignal, Signal};
 
-/// Members, by name or by the role that they have at the moment of the fault.
+/// One or more members, selected by name or by their role when the fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Victim {
@@ -30,11 +30,11 @@ pub enum Victim {
     ControllerStandby,
     /// Every member of a role.
     All(Role),
-    /// As many apiservers as a quorum needs, the leader among them.
+    /// A quorum of apiservers that includes the leader.
     Quorum,
 }
 
-/// The words for victims beside names.
+/// The keywords that select victims by role.
 const WORDS: [(&str, Victim); 9] = [
     ("busiest-node", Victim::BusiestNode),
     ("raft-leader", Victim::RaftLeader),
@@ -48,7 +48,7 @@ const WORDS: [(&str, Victim); 9] = [
 ];
 
 impl Victim {
-    /// The roles that its members have.
+    /// Returns the roles of the selected members.
     fn roles(&self) -> &'static [Role] {
         match self {
             Self::Node(_) | Self::BusiestNode => &[Role::Kubelet, Role::Runtime],
@@ -65,7 +65,7 @@ impl Victim {
         }
     }
 
-    /// Draws a victim whose processes a random run may end or freeze.
+    /// Generates a victim that a random run may stop or freeze.
     pub fn draw(random: &mut Rng) -> Self {
         let victims = [
             Self::RaftLeader,
@@ -81,25 +81,25 @@ impl Victim {
         victims[random.usize(..victims.len())].clone()
     }
 
-    /// Draws apiservers whose data a random run may damage.
+    /// Generates a set of apiservers whose data a random run may damage.
     pub fn draw_apiservers(random: &mut Rng) -> Self {
         let victims = [Self::RaftLeader, Self::RaftFollower, Self::Quorum];
         victims[random.usize(..victims.len())].clone()
     }
 }
 
-/// Refuses a victim of another role. `wanted` says in words which roles a fault can break.
+/// Parses a victim and rejects it unless it has one of `roles`. `expected` describes these roles for the error.
 fn of_role(text: &str, roles: &[Role], wanted: &str) -> Result<Victim, String> {
     let victim: Victim = text.parse()?;
-    // Of a node, the kubelet is broken.
+    // For a node, the first role is the kubelet, which is the member that the fault affects.
     match victim.roles().first().is_some_and(|role| roles.contains(role)) {
         true => Ok(victim),
-        false => Err(format!("{text:?} is the wrong sort of victim: this fault breaks {wanted}")),
+        false => Err(format!("{text:?} is not a valid victim: this fault applies to {wanted}")),
     }
 }
 
-/// Makes a module that reads victims of some roles only.
-macro_rules! sort {
+/// Generates a module that parses only victims with the given roles.
+macro_rules! victim_parser {
     ($(#[$doc:meta])* $name:ident, $roles:expr, $wanted:literal) => {
         $(#[$doc])*
         pub mod $name {
@@ -121,15 +121,15 @@ macro_rules! sort {
     };
 }
 
-sort! {
-    /// Members that have a disk to break.
+victim_parser! {
+    /// Members that have a disk.
     apiservers, &[Role::Apiserver], "apiservers"
 }
-sort! {
-    /// Members that follow the store with watches.
+victim_parser! {
+    /// Members that watch the store.
     watchers, &[Role::ControllerManager, Role::Kubelet], "controller-managers and kubelets"
 }
-/// Reads members at the end of a link.
+/// Parses a victim that can be the end of a link.
 fn linked(text: &str) -> Result<Victim, String> {
     const ROLES: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
     of_role(text, ROLES, "links of apiservers, controller-managers and nodes")
@@ -181,25 +181,25 @@ impl FromStr for Victim {
         text.parse().map(Self::Member).map_err(|_| {
             let words: Vec<&str> = WORDS.iter().map(|(word, _)| *word).collect();
             format!(
-                "unknown victim {text:?}: name a member (apiserver-0), a node (node-1) or one of {}",
+                "unknown victim {text:?}: expected a member (apiserver-0), a node (node-1) or one of {}",
                 words.join(", ")
             )
         })
     }
 }
 
-/// The victim of a signal: members, or a command that the arm started.
+/// The target of a signal: members, or a command that the arm started.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub enum Target {
     /// Members.
     Members(Victim),
-    /// A command, by the name that its step gave it: `command updater`.
+    /// A command, by the name from its step, such as `command updater`.
     Command(String),
 }
 
 impl Target {
-    /// The work of signalling it.
+    /// Returns the injector that signals this target.
     pub fn injector(&self, signal: &'static Signal, command_signal: &'static CommandSignal) -> Injector<'_> {
         match self {
             Self::Members(victim) => Injector::Process(signal, victim),
@@ -258,7 +258,7 @@ pub enum LinkEnd {
 }
 
 impl LinkEnd {
-    /// Draws the two ends of a link for a random run.
+    /// Generates the two ends of a link for a random run.
     pub fn draw_ends(random: &mut Rng) -> (Self, Self) {
         let all = |role| Self::Victim(Victim::All(role));
         let ends = [

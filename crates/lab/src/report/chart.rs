@@ -13,7 +13,7 @@ use squall_referee::history::Subject;
 /// The number of colors for versions.
 pub const COLOURS: usize = 5;
 const WIDTH: f64 = 640.0;
-/// The left margin, for the names of rows.
+/// The left margin, which holds the row labels.
 const MARGIN: f64 = 84.0;
 const PODS: f64 = 130.0;
 const ROW: f64 = 16.0;
@@ -21,7 +21,7 @@ const GAP: f64 = 6.0;
 /// The number of time slots in the row of client requests.
 const BUCKETS: usize = 120;
 
-/// Returns every version in any arm, so that each has one color.
+/// Returns the versions of all arms, so that a version has the same color in every chart.
 pub fn versions(record: &Record) -> Vec<String> {
     let points = record.arms.iter().flat_map(|arm| series(&record.history, arm.namespace()));
     let all: BTreeSet<String> = points.flat_map(|point| point.ready.into_keys()).collect();
@@ -97,7 +97,7 @@ impl<'a> Chart<'a> {
         corners.join(" ")
     }
 
-    /// Draws the ready pods of a version on top of those of earlier versions.
+    /// Draws the ready pods of a version, stacked on those of the preceding versions.
     fn area(&self, index: usize) -> Markup {
         let below = |point: &Point| {
             let before = self.versions[..index].iter();
@@ -140,7 +140,7 @@ impl<'a> Chart<'a> {
             @for (index, (answered, failed)) in buckets.iter().enumerate().filter(|(_, (a, f))| a + f > 0) {
                 @let class = if *failed > 0 { "bad" } else { "good" };
                 rect class=(class) x=(format!("{:.1}", MARGIN + index as f64 * width)) y=(y) width=(format!("{width:.2}")) height=(ROW) {
-                    title { (answered) " answered, " (failed) " failed" }
+                    title { (answered) " succeeded, " (failed) " failed" }
                 }
             }
         }

@@ -1,4 +1,4 @@
-//! Formats scenario runs as one self-contained HTML file: no script, no font, no network.
+//! Formats scenario runs as one self-contained HTML file, without scripts, fonts or network requests.
 
 use std::path::Path;
 
@@ -13,13 +13,14 @@ use squall_referee::judge::Judgement;
 use squall_referee::verdict::{Outcome, Verdict};
 
 const STYLE: &str = include_str!("style.css");
-/// The maximum number of listed failed requests; the others are only counted.
+/// The maximum number of failed requests to list. Further requests are only counted.
 const LISTED: usize = 200;
 
-/// The page shows up to so many runs in full. If there are more, it shows only those that did not pass.
+/// The maximum number of runs for which all details are shown. With more runs, only those that did not pass are shown
+/// in full.
 const IN_FULL: usize = 50;
 
-/// Returns all runs on one page.
+/// Formats all runs as one page.
 #[must_use]
 pub fn html(runs: &[Summary]) -> String {
     let is_shown = |run: &&Summary| runs.len() <= IN_FULL || run.outcome != Outcome::Pass;
@@ -34,7 +35,7 @@ pub fn html(runs: &[Summary]) -> String {
     document(&title, &body)
 }
 
-/// Returns a page that needs no other file.
+/// Wraps `body` in a self-contained HTML document.
 #[must_use]
 pub fn document(title: &str, body: &Markup) -> String {
     let page = html! {
@@ -97,7 +98,7 @@ fn overview(runs: &[Summary]) -> Markup {
     }
 }
 
-/// Returns the part of the page that is about one run.
+/// Formats the section for one run.
 pub(super) fn section(record: &Record) -> String {
     let verdict = &record.verdict;
     let section = html! {
@@ -105,7 +106,7 @@ pub(super) fn section(record: &Record) -> String {
             h1 { (badge(verdict.outcome)) " " (record.title) }
             p.meta {
                 code { (record.scenario) } ", " (format!("{:.0} s", record.seconds)) ", timing " (record.timing)
-                @if let Some(mutant) = &record.mutant { ", without a protection: " code { (mutant) } }
+                @if let Some(mutant) = &record.mutant { ", mutant " code { (mutant) } }
             }
             @for paragraph in record.explain.split("\n\n") { p { (prose(paragraph)) } }
             @if !verdict.reasons.is_empty() {
@@ -146,7 +147,7 @@ fn of_arm(record: &Record, arm: &ArmRecord) -> Markup {
             }
             @if answered + requests.failed > 0 {
                 p.meta {
-                    (answered) " requests answered ("
+                    (answered) " requests succeeded ("
                     @for (index, (version, count)) in requests.answered.iter().enumerate() {
                         @if index > 0 { ", " }
                         (count) " by " (version)
@@ -167,10 +168,10 @@ fn legend(record: &Record) -> Markup {
             @for (index, version) in versions.iter().enumerate() {
                 span { i class=(format!("key v{}", index % chart::COLOURS)) {} (version) " ready" }
             }
-            span { i.key.line {} "available, as controllers report" }
-            span { i.key.band {} "fault in force" }
-            span { i.key.good {} "clients answered" }
-            span { i.key.bad {} "clients failed" }
+            span { i.key.line {} "available, as reported by controllers" }
+            span { i.key.band {} "fault active" }
+            span { i.key.good {} "requests succeeded" }
+            span { i.key.bad {} "requests failed" }
         }
     }
 }
@@ -196,7 +197,7 @@ fn faults(record: &Record) -> Markup {
     }
 }
 
-/// The rules and their first violations, and what else was found.
+/// Formats the invariants with their first violations, and the other checks.
 fn invariants_of(verdict: &Verdict, journal: Option<&Path>) -> Markup {
     html! {
         h2 { "Invariants" }
@@ -205,25 +206,25 @@ fn invariants_of(verdict: &Verdict, journal: Option<&Path>) -> Markup {
             Some(judged) => { (rules(judged, journal)) }
         }
         @if let Some(journal) = journal {
-            p.meta { "Any revision can be looked at: " code { "squall ui " (journal.display()) } }
+            p.meta { "Inspect any revision with " code { "squall ui " (journal.display()) } }
         }
         (troubled_times(verdict))
         @if let Some(checked) = &verdict.checked {
             p {
-                (checked.acknowledged) " acknowledged writes were found again, " (checked.unknown)
-                " without an answer were read back, " (checked.reads) " reads, " (checked.watched)
+                (checked.acknowledged) " acknowledged writes, " (checked.unknown)
+                " writes without a response, " (checked.reads) " reads, " (checked.watched)
                 " watch events and " (checked.steps) " counter steps were checked: "
-                (checked.violations.len()) " contradictions."
+                (checked.violations.len()) " violations."
             }
         }
         @if let Some((revision, hash)) = &verdict.agreed {
-            p { "In the end all apiservers have the state " code { (hash) } " at revision " (revision) "." }
+            p { "At the end, all apiservers have the state hash " code { (hash) } " at revision " (revision) "." }
         }
-        @if let Some(worst) = &verdict.processor { p.meta { "This machine at its worst: " (worst) "." } }
+        @if let Some(worst) = &verdict.processor { p.meta { "Worst CPU contention on this machine: " (worst) "." } }
     }
 }
 
-/// A table with a row for each rule. With a journal, each violation can be looked at.
+/// Formats a table with one row per invariant. With a journal, each violation includes the command to inspect it.
 fn rules(judged: &Judgement, journal: Option<&Path>) -> Markup {
     let revisions = &judged.revisions;
     html! {
@@ -239,7 +240,7 @@ fn rules(judged: &Judgement, journal: Option<&Path>) -> Markup {
     }
 }
 
-/// The cells of a rule: its first violation, if there is any.
+/// Formats the table cells for the first violation of an invariant, if any.
 fn finding(judged: &Judgement, rule: &str, journal: Option<&Path>) -> Markup {
     let Some(broken) = judged.violations.iter().find(|violation| violation.invariant == rule) else {
         return html! { td.yes { "none" } td {} td {} };
@@ -261,7 +262,7 @@ fn troubled_times(verdict: &Verdict) -> Markup {
         @if !verdict.outages.is_empty() {
             h2 { "No ready endpoint under load" }
             table {
-                thead { tr { th { "service" } th { "from" } th { "to" } th { "charged to" } } }
+                thead { tr { th { "service" } th { "from" } th { "to" } th { "attributed to" } } }
                 tbody {
                     @for outage in &verdict.outages {
                         tr {
@@ -275,9 +276,9 @@ fn troubled_times(verdict: &Verdict) -> Markup {
             }
         }
         @if !verdict.dips.is_empty() {
-            h2 { "Fewer pods ready than wanted" }
+            h2 { "Fewer ready pods than required" }
             table {
-                thead { tr { th { "workload" } th { "from" } th { "to" } th { "fewest" } th { "wanted" } th { "charged to" } } }
+                thead { tr { th { "workload" } th { "from" } th { "to" } th { "fewest" } th { "required" } th { "attributed to" } } }
                 tbody {
                     @for dip in &verdict.dips {
                         tr {
@@ -305,7 +306,7 @@ fn failed_requests(record: &Record) -> Markup {
         @if !failed.is_empty() {
             h2 { "Failed requests" }
             table {
-                thead { tr { th { "arm" } th { "began" } th { "took" } th { "error" } th { "charged to" } } }
+                thead { tr { th { "arm" } th { "started" } th { "duration" } th { "error" } th { "attributed to" } } }
                 tbody {
                     @for (arm, failure) in failed.iter().take(LISTED) {
                         tr {
@@ -323,18 +324,18 @@ fn failed_requests(record: &Record) -> Markup {
     }
 }
 
-/// The log of each real program, with the requests that its pod has lost among the lines.
+/// Formats the log of each real program, interleaved with the failed requests to its pod.
 fn logs(record: &Record) -> Markup {
     html! {
-        @if !record.logs.is_empty() { h2 { "Logs of the programs" } }
+        @if !record.logs.is_empty() { h2 { "Container logs" } }
         @for log in &record.logs {
             @let failures = record.arms.iter().flat_map(|arm| &arm.requests.failures);
             @let lost: Vec<_> = failures.filter(|failure| failure.pod_ip == Some(log.address)).collect();
-            @let seen = lost.iter().take(LISTED).map(|failure| (failure.at, format!("» a user sees: {}", failure.error)));
+            @let seen = lost.iter().take(LISTED).map(|failure| (failure.at, format!("» client error: {}", failure.error)));
             @let own = log.lines.iter().skip(log.lines.len().saturating_sub(LISTED)).map(|line| (line.at, line.text.clone()));
             @let lines = { let mut lines: Vec<_> = own.chain(seen).collect(); lines.sort_by_key(|(at, _)| *at); lines };
             details {
-                summary { (log.pod) ", " (log.container) ": " (lost.len()) " requests lost" }
+                summary { (log.pod) ", " (log.container) ": " (lost.len()) " failed requests" }
                 pre { @for (at, text) in &lines { (format!("{:7.2} s  {text}\n", at.as_secs_f64())) } }
             }
         }
@@ -344,7 +345,7 @@ fn logs(record: &Record) -> Markup {
 fn notes(record: &Record) -> Markup {
     html! {
         details {
-            summary { "What happened, in order" }
+            summary { "Timeline" }
             table {
                 tbody {
                     @for note in &record.notes {

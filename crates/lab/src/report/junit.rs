@@ -58,7 +58,7 @@ fn test_case(run: &Summary) -> TestCase {
     let mut case = TestCase::new(&run.scenario, status);
     case.set_classname("chaos").set_time(duration(run.seconds));
     if run.outcome == Outcome::Degraded {
-        // No requirement was violated, but a reader may want to know.
+        // No requirement was violated, so report the reasons as output only.
         case.set_system_out(body);
     }
     case

@@ -1,5 +1,9 @@
-//! Reports of scenario runs: `text` for a terminal, `html` as one file (with a `chart` for each arm), `junit` for test
-//! runners. `summary` is the result of one run, of which `html` and `junit` make one file for many. `series` has the pod counts over time.
+//! Reports of scenario runs.
+//!
+//! - [`text`] formats a run for a terminal.
+//! - [`html`] formats runs as one file, with a `chart` for each arm. [`junit`] formats runs for CI systems.
+//! - [`Summary`] is the stored result of one run. The HTML and JUnit reports combine many summaries.
+//! - [`series()`] computes the pod counts over time.
 
 mod chart;
 pub mod html;

@@ -1,4 +1,4 @@
-//! The pods of a namespace over time, from the history of the store.
+//! Computes the pod counts of a namespace over time from the history of the store.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use squall_api::kinds::{is_pod_active, is_pod_ready};
 
 use squall_referee::history::{History, Subject, World};
 
-/// The state from a moment on.
+/// The pod counts from one point in time until the next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Point {
     /// The time since the start of the recording.
@@ -16,11 +16,11 @@ pub struct Point {
     pub ready: BTreeMap<String, usize>,
     /// The number of pods that are not terminating.
     pub active: usize,
-    /// The number of available pods in the controllers' status.
+    /// The number of available pods according to the workloads' status.
     pub available: i32,
 }
 
-/// Returns one point for each change of these counts.
+/// Returns one point for each change of the pod counts in `namespace`.
 #[must_use]
 pub fn series(history: &History, namespace: &str) -> Vec<Point> {
     let mut points = vec![point(&history.start, namespace, Duration::ZERO)];
@@ -56,10 +56,10 @@ fn point(world: &World, namespace: &str, at: Duration) -> Point {
     point
 }
 
-/// Returns the state at a moment.
+/// Returns the point that is in effect at `time`.
 #[must_use]
 pub fn at(points: &[Point], moment: Duration) -> &Point {
     let later = points.partition_point(|point| point.at <= moment);
-    // The first point is at the beginning.
+    // The first point is at time zero.
     &points[later.saturating_sub(1)]
 }

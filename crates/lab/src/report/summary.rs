@@ -1,4 +1,5 @@
-//! The result of one run, small enough to travel: machines that share many runs each write theirs, and one report has all.
+//! A compact, serializable result of one run. When runs are sharded across machines, their summaries are merged into
+//! one report.
 
 use serde::{Deserialize, Serialize};
 use squall_referee::verdict::{Outcome, Reason};
@@ -16,15 +17,15 @@ pub struct Summary {
     pub seconds: f64,
     /// The outcome.
     pub outcome: Outcome,
-    /// Every reason for it, worst first.
+    /// The reasons for the outcome, worst first.
     pub reasons: Vec<Reason>,
-    /// The section of the HTML report.
+    /// The run's section of the HTML report.
     #[serde(default)]
     pub section: String,
 }
 
 impl Summary {
-    /// Returns the result of a run.
+    /// Summarizes a run.
     #[must_use]
     pub fn of(record: &Record) -> Self {
         Self {
@@ -36,7 +37,7 @@ impl Summary {
         }
     }
 
-    /// Returns the result of a run that did not come to its end.
+    /// Returns the summary of a run that could not complete.
     #[must_use]
     pub fn of_none(problem: String) -> Self {
         let outcome = Outcome::Inconclusive;

@@ -11,7 +11,7 @@ use squall_referee::evidence::ArmRecord;
 const COLUMNS: usize = 60;
 const INDENT: usize = 14;
 
-/// Returns the whole report.
+/// Formats the full report.
 #[must_use]
 pub fn text(record: &Record) -> String {
     let mut lines = vec![headline(record)];
@@ -34,7 +34,7 @@ pub fn text(record: &Record) -> String {
 }
 
 fn headline(record: &Record) -> String {
-    let mutant = record.mutant.as_ref().map(|mutant| format!(", without a protection ({mutant})")).unwrap_or_default();
+    let mutant = record.mutant.as_ref().map(|mutant| format!(", mutant {mutant}")).unwrap_or_default();
     let Record { scenario, title, timing, seconds, .. } = record;
     format!("{}  {scenario}: {title} ({seconds:.0} s, timing {timing}{mutant})", record.verdict.outcome)
 }
@@ -65,7 +65,7 @@ fn of_arm(record: &Record, arm: &ArmRecord) -> Vec<String> {
         let by: Vec<String> =
             requests.answered.iter().map(|(version, count)| format!("{count} by {version}")).collect();
         lines.push(format!(
-            "  requests: {} answered ({}), {} failed; median {:.1} ms, p99 {:.1} ms, max {:.0} ms",
+            "  requests: {} succeeded ({}), {} failed; median {:.1} ms, p99 {:.1} ms, max {:.0} ms",
             answered,
             by.join(", "),
             requests.failed,
@@ -77,7 +77,7 @@ fn of_arm(record: &Record, arm: &ArmRecord) -> Vec<String> {
     if let Some((first, log)) =
         requests.failures.iter().map(|one| (one, ProgramLog::until(&record.logs, one))).find(|(_, log)| !log.is_empty())
     {
-        lines.push(format!("  lost at {:.2} s ({}), and its pod wrote:", first.at.as_secs_f64(), first.error));
+        lines.push(format!("  request failed at {:.2} s ({}); the pod logged:", first.at.as_secs_f64(), first.error));
         lines.extend(log.iter().map(|line| format!("    {line}")));
     }
     lines
@@ -87,7 +87,7 @@ fn row(label: &str, cells: &str) -> String {
     format!("  {label:<INDENT$}{cells}").trim_end().to_owned()
 }
 
-/// Returns a cell for the middle of each time slot.
+/// Returns one cell per time slot, computed at the middle of the slot.
 fn columns(played: Duration, cell: impl Fn(Duration) -> char) -> String {
     let middle = |column: usize| played.mul_f64((column as f64 + 0.5) / COLUMNS as f64);
     (0..COLUMNS).map(|column| cell(middle(column))).collect()
@@ -101,7 +101,7 @@ fn digit(count: usize) -> char {
     }
 }
 
-/// Shows whether requests that began in this time slot were answered.
+/// Returns the cell for the requests that started in this time slot: `x` if any failed, `-` if all succeeded.
 fn client_cell(record: &Record, arm: &ArmRecord, moment: Duration) -> char {
     let half = record.played / u32::try_from(COLUMNS * 2).unwrap_or(1);
     let within = |at: Duration| at + half >= moment && at < moment + half;
@@ -133,7 +133,7 @@ fn judged(record: &Record) -> Vec<String> {
     let mut lines = Vec::new();
     if let Some(referee) = &verdict.referee {
         lines.push(format!(
-            "referee: {} changes in revisions {} to {} judged by {} invariants: {} violations",
+            "referee: {} changes in revisions {} to {} checked against {} invariants: {} violations",
             referee.changes,
             referee.revisions.start(),
             referee.revisions.end(),
@@ -143,7 +143,7 @@ fn judged(record: &Record) -> Vec<String> {
     }
     lines.extend(verdict.outages.iter().map(|outage| {
         format!(
-            "{}/{}: no ready endpoint between {:.1} s and {:.1} s, charged to {}",
+            "{}/{}: no ready endpoint between {:.1} s and {:.1} s, attributed to {}",
             outage.arm,
             outage.service,
             outage.from.as_secs_f64(),
@@ -153,7 +153,7 @@ fn judged(record: &Record) -> Vec<String> {
     }));
     lines.extend(verdict.dips.iter().map(|dip| {
         format!(
-            "{}: {} of at least {} pods ready between {:.1} s and {:.1} s, charged to {}",
+            "{}: {} of at least {} pods ready between {:.1} s and {:.1} s, attributed to {}",
             dip.workload,
             dip.fewest,
             dip.wanted,
@@ -164,8 +164,8 @@ fn judged(record: &Record) -> Vec<String> {
     }));
     if let Some(checked) = &verdict.checked {
         lines.push(format!(
-            "checkers: {} writes acknowledged and {} without an answer, {} reads, {} watch events, \
-             {} counter steps: {} contradictions",
+            "checkers: {} writes acknowledged and {} without a response, {} reads, {} watch events, \
+             {} counter steps: {} violations",
             checked.acknowledged,
             checked.unknown,
             checked.reads,
@@ -175,7 +175,7 @@ fn judged(record: &Record) -> Vec<String> {
         ));
     }
     if let Some((revision, hash)) = &verdict.agreed {
-        lines.push(format!("members: all agree at revision {revision} on the state {hash}"));
+        lines.push(format!("members: all agree at revision {revision} on the state hash {hash}"));
     }
     lines.extend(verdict.processor.iter().map(|worst| format!("machine: at worst, {worst}")));
     lines

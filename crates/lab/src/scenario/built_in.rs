@@ -1,4 +1,5 @@
-//! The built-in scenarios: `examples/chaos` and the manifests that they use, in the same folders as there.
+//! The built-in scenarios: embedded copies of `examples/chaos` and the manifests that they use, with the same directory
+//! layout.
 
 use std::path::{Path, PathBuf};
 
@@ -6,7 +7,7 @@ use anyhow::Context;
 
 use super::Scenario;
 
-/// A path in `examples/` and the file's text.
+/// A path relative to `examples/` and the file's contents.
 type File = (&'static str, &'static str);
 
 macro_rules! files {
@@ -61,26 +62,27 @@ fn name(path: &'static str) -> &'static str {
     path.trim_start_matches("chaos/").trim_end_matches(".yaml")
 }
 
-/// Returns the built-in scenario of this name, or `None` if there is none. It finds its files where [`unpack`] puts them.
+/// Returns the built-in scenario with this name, or `None` if there is none. The scenario expects its files where
+/// [`unpack`] writes them.
 pub fn find(wanted: &str, folder: &Path) -> Option<Result<Scenario, String>> {
     let (path, text) = SCENARIOS.iter().find(|(path, _)| name(path) == wanted)?;
     Some(Scenario::read(text, path, &beside(folder)))
 }
 
-/// Returns where a built-in scenario lies once the files are in `folder`, as in `examples/`.
+/// Returns the directory of the built-in scenarios once their files are unpacked into `dir`.
 #[must_use]
 pub fn beside(folder: &Path) -> PathBuf {
     folder.join("chaos")
 }
 
-/// Writes the scenarios' manifests to `folder`.
+/// Writes the scenarios' manifests to `dir`.
 pub fn unpack(folder: &Path) -> anyhow::Result<()> {
     let chaos = beside(folder);
-    std::fs::create_dir_all(&chaos).with_context(|| format!("making {}", chaos.display()))?;
+    std::fs::create_dir_all(&chaos).with_context(|| format!("creating {}", chaos.display()))?;
     for (path, text) in MANIFESTS {
         let path = folder.join(path);
         let parent = path.parent().unwrap_or(folder);
-        std::fs::create_dir_all(parent).with_context(|| format!("making {}", parent.display()))?;
+        std::fs::create_dir_all(parent).with_context(|| format!("creating {}", parent.display()))?;
         std::fs::write(&path, text).with_context(|| format!("writing {}", path.display()))?;
     }
     Ok(())
@@ -95,7 +97,7 @@ mod tests {
         for wanted in names() {
             let scenario = find(wanted, Path::new(".")).unwrap().unwrap();
             assert_eq!(scenario.name, wanted);
-            assert!(scenario.explain.len() > 100, "{wanted} does not say what it shows");
+            assert!(scenario.explain.len() > 100, "{wanted} has no explanation");
         }
     }
 

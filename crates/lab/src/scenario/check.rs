@@ -1,4 +1,4 @@
-//! Checks what a step says of the steps before it: the commands, faults and loads that it refers to.
+//! Validates the steps of an arm: the commands, faults and loads that a step refers to must come from earlier steps.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use super::Shape;
 use super::condition::Condition;
 use super::step::{Drain, FaultStep, Step};
 
-/// The names that the steps so far have introduced.
+/// Validates steps in order, and tracks the names that they define.
 pub struct Known {
     commands: BTreeSet<String>,
     faults: BTreeSet<String>,
@@ -19,14 +19,14 @@ pub struct Known {
 }
 
 impl Known {
-    /// Nothing yet, on a cluster of this shape.
+    /// Creates a validator for an arm that runs on `cluster`.
     pub fn of(cluster: &Shape) -> Self {
         let (commands, faults) = (BTreeSet::new(), BTreeSet::new());
         let (has_links, has_checkers) = (cluster.links, cluster.checkers > 0);
         Self { commands, faults, is_loaded: false, nodes: cluster.nodes, has_links, has_checkers }
     }
 
-    /// Checks a step, and learns its names. Gives a fault without a name its number.
+    /// Validates a step and records the names that it defines. An unnamed fault gets a numbered name.
     pub fn check(&mut self, step: &mut Step) -> Result<(), String> {
         match step {
             Step::Ctl(ctl) => self.commands.extend(ctl.background.clone()),
@@ -36,7 +36,7 @@ impl Known {
             Step::Await(step) => return self.check_condition(&step.condition),
             Step::Rest(_) | Step::Meet(_) => {}
             Step::Load(_) if self.is_loaded => {
-                return Err("an arm loads one service; load another service in another arm".to_owned());
+                return Err("an arm can have only one `load` step; use another arm for another Service".to_owned());
             }
             Step::Load(step) => {
                 self.is_loaded = true;
@@ -90,7 +90,7 @@ impl Known {
         }
     }
 
-    /// Refuses conditions that can never hold, or always do.
+    /// Rejects a condition that can never hold or that always holds.
     pub fn check_condition(&self, condition: &Condition) -> Result<(), String> {
         match condition {
             Condition::Served { .. } | Condition::FailedRequests(_) if !self.is_loaded => {
@@ -122,7 +122,7 @@ impl Known {
     }
 }
 
-/// Refuses an object that no client could send.
+/// Rejects an object without an `apiVersion` or a `kind`.
 fn check_object(object: &Map<String, Value>) -> Result<(), String> {
     let has = |field: &str| object.get(field).is_some_and(Value::is_string);
     match ["apiVersion", "kind"].into_iter().find(|field| !has(field)) {

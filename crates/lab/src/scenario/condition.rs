@@ -1,4 +1,4 @@
-//! Conditions that a scenario can wait for: on the store, on commands, on answers to clients.
+//! Conditions that a scenario can wait for: on the store, on commands, and on client requests.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -17,7 +17,7 @@ use super::workload::{ClaimIs, JobIs, JobsOf, Rollout};
 use crate::faults::CommandState;
 use crate::objects::State;
 
-/// A condition that holds or does not.
+/// A condition that is either true or false at any time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase", deny_unknown_fields)]
 pub enum Condition {
@@ -38,7 +38,7 @@ pub enum Condition {
     OldReplicaSets {
         /// The Deployment's name.
         deployment: String,
-        /// The desired number of pods of all of them together.
+        /// The total desired number of pods.
         replicas: Count,
     },
     /// A ReplicationController exists.
@@ -56,15 +56,15 @@ pub enum Condition {
     Job(JobIs),
     /// The Jobs of a CronJob.
     Jobs(JobsOf),
-    /// A claim to a volume exists.
+    /// A PersistentVolumeClaim exists.
     Claim(ClaimIs),
     /// Objects of any kind.
     Objects(Box<ObjectsAre>),
     /// Pods that are not terminating.
     Pods {
-        /// The image of the counted pods; `None` counts all.
+        /// Counts only pods with this image. `None` counts all pods.
         image: Option<String>,
-        /// The labels of the counted pods; without any, it counts all.
+        /// Counts only pods with these labels.
         #[serde(default)]
         labels: BTreeMap<String, String>,
         /// The number of ready pods.
@@ -72,28 +72,28 @@ pub enum Condition {
         /// The number of pods, ready or not.
         active: Option<Count>,
     },
-    /// The endpoints of a service.
+    /// The endpoints of a Service.
     Endpoints {
-        /// The service's name.
+        /// The Service's name.
         service: String,
         /// The number of ready endpoints.
         ready: Option<Count>,
         /// The number of terminating endpoints.
         terminating: Option<Count>,
     },
-    /// The restarts of the containers of pods, all together.
+    /// The total number of container restarts.
     Restarts {
-        /// The labels of the counted pods; without any, it counts all.
+        /// Counts only pods with these labels.
         #[serde(default)]
         labels: BTreeMap<String, String>,
         /// The number of restarts.
         count: Count,
     },
-    /// Events of a reason, each as often as it came.
+    /// Events with a given reason, including repetitions.
     Events {
         /// The reason, such as `BackOff`.
         reason: String,
-        /// The name of the object that they are about; `None` counts all.
+        /// The name of the involved object. `None` counts the events of all objects.
         object: Option<String>,
         /// The number of events.
         #[serde(default = "once")]
@@ -106,16 +106,16 @@ pub enum Condition {
         /// The expected state.
         is: CommandState,
     },
-    /// A version has answered this many requests.
+    /// A version has served this many requests.
     Served {
-        /// The version in the answer, such as `v1`.
+        /// The version in the response, such as `v1`.
         version: String,
-        /// The number of answers.
+        /// The number of responses.
         requests: Count,
     },
     /// This many requests have failed.
     FailedRequests(Count),
-    /// This many writes of the checkers were acknowledged.
+    /// The apiservers acknowledged this many writes by the checkers.
     Acknowledged(Count),
     /// All of these conditions hold at once.
     All(Vec<Condition>),
@@ -125,28 +125,28 @@ const fn once() -> Count {
     Count::AtLeast(1)
 }
 
-/// Everything that conditions of one arm can observe.
+/// Everything that the conditions of one arm can observe.
 pub struct Seen<'a> {
     /// The latest recorded state of the store.
     pub world: &'a World,
-    /// The objects of every kind, if the scenario asks for any and they have been read.
+    /// The objects of every kind, if the scenario needs them and they have been read.
     pub objects: Option<&'a State>,
     /// The arm's namespace.
     pub namespace: &'a str,
     /// The arm's background commands by name.
     pub commands: BTreeMap<String, CommandState>,
-    /// The number of answered requests by version.
+    /// The number of successful requests, by version.
     pub answers: BTreeMap<String, usize>,
     /// The number of failed requests.
     pub failed: usize,
-    /// The number of writes of the checkers that were acknowledged.
+    /// The number of acknowledged writes by the checkers.
     pub acknowledged: u64,
-    /// The commands that have ended for good, and how.
+    /// The commands that have exited and will not be restarted, with a description of each exit.
     pub gone: BTreeMap<String, String>,
 }
 
 impl Condition {
-    /// Checks the condition; the error describes the actual state.
+    /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
         match self {
             Self::RolledOut(rollout) => rollout.holds(seen),
@@ -167,7 +167,7 @@ impl Condition {
             Self::OldReplicaSets { deployment, replicas } => {
                 let (_, old) = seen.sets(deployment)?;
                 let total = old.iter().map(|set| i64::from(set.spec.replicas.unwrap_or(1))).sum();
-                said(replicas.holds(total), || format!("the old ReplicaSets of {deployment} want {total} pods"))
+                said(replicas.holds(total), || format!("the old ReplicaSets of {deployment} have {total} desired pods"))
             }
             Self::Controller { name, replicas, available } => {
                 let controller = seen.world.controllers().find(|rc| is_in(&rc.metadata, seen.namespace, name));
@@ -188,7 +188,7 @@ impl Condition {
             }
             Self::Events { reason, object, count } => {
                 let number = seen.events(reason, object.as_deref());
-                said(count.holds(number), || format!("found {number} events {reason}"))
+                said(count.holds(number), || format!("found {number} {reason} events"))
             }
             Self::FailedRequests(count) => {
                 let number = i64::try_from(seen.failed).unwrap_or(i64::MAX);
@@ -207,14 +207,14 @@ impl Condition {
             },
             Self::Served { version, requests } => {
                 let number = i64::try_from(seen.answers.get(version).copied().unwrap_or(0)).unwrap_or(i64::MAX);
-                said(requests.holds(number), || format!("{number} requests were answered by {version}"))
+                said(requests.holds(number), || format!("{number} requests were served by {version}"))
             }
             Self::All(conditions) => conditions.iter().try_for_each(|condition| condition.holds(seen)),
         }
     }
 }
 
-/// Whether a number is as wanted, if any is.
+/// Returns whether `number` matches `expected`. `None` matches any number.
 pub(super) fn fits(wanted: Option<Count>, number: i64) -> bool {
     wanted.is_none_or(|wanted| wanted.holds(number))
 }
@@ -229,7 +229,7 @@ pub(super) fn said(holds: bool, otherwise: impl FnOnce() -> String) -> Result<()
 
 fn sized(name: &str, replicas: (Option<Count>, i64), available: (Option<Count>, i64)) -> Result<(), String> {
     said(fits(replicas.0, replicas.1) && fits(available.0, available.1), || {
-        format!("{name} wants {} pods, {} are available", replicas.1, available.1)
+        format!("{name} has {} desired and {} available pods", replicas.1, available.1)
     })
 }
 
@@ -246,7 +246,7 @@ fn has_image(pod: &Pod, image: Option<&str>) -> bool {
 }
 
 impl Condition {
-    /// Returns the objects that it is about, other than pods.
+    /// Returns the objects that the condition refers to, other than pods.
     pub fn subjects(&self) -> Vec<(Kind, String)> {
         match self {
             Self::RolledOut(rollout) => vec![(rollout.of.kind(), rollout.name.clone())],
@@ -271,7 +271,7 @@ impl Condition {
         }
     }
 
-    /// Whether pods that are not ready may be why it does not hold.
+    /// Returns whether unready pods may be the reason why the condition does not hold.
     pub fn is_about_pods(&self) -> bool {
         match self {
             Self::RolledOut(_)
@@ -296,7 +296,7 @@ impl Condition {
     }
 }
 
-/// Writes labels as a selector: `app=kubia,tier=web`.
+/// Formats labels as a label selector, such as `app=kubia,tier=web`.
 fn selector(labels: &BTreeMap<String, String>) -> String {
     labels.iter().map(|(key, value)| format!("{key}={value}")).collect::<Vec<_>>().join(",")
 }
@@ -317,7 +317,7 @@ impl<'a> Seen<'a> {
         let pods: Vec<_> = self.pods(labels).filter(|pod| is_pod_active(pod) && has_image(pod, image)).collect();
         let (are_ready, are_there) = (counted(pods.iter().filter(|pod| is_pod_ready(pod))), counted(pods.iter()));
         said(fits(ready, are_ready) && fits(active, are_there), || {
-            format!("found {are_there} such pods, {are_ready} of them ready")
+            format!("found {are_there} matching pods, {are_ready} of them ready")
         })
     }
 
@@ -330,7 +330,8 @@ impl<'a> Seen<'a> {
         })
     }
 
-    /// Returns how often events of a reason came. Kubernetes: an event that came once has no count.
+    /// Returns the number of occurrences of events with `reason`. In Kubernetes, an event that occurred once may have
+    /// no count.
     fn events(&self, reason: &str, object: Option<&str>) -> i64 {
         let events = self.world.events().filter(|event| {
             event.metadata.namespace == self.namespace
@@ -359,7 +360,7 @@ impl Display for Condition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let and = |f: &mut fmt::Formatter<'_>, replicas: &Option<Count>, available: &Option<Count>| {
             if let Some(count) = replicas {
-                write!(f, ", {count} wanted")?;
+                write!(f, ", {count} desired")?;
             }
             available.map_or(Ok(()), |count| write!(f, ", {count} available"))
         };
@@ -375,7 +376,7 @@ impl Display for Condition {
                 and(f, replicas, available)
             }
             Self::OldReplicaSets { deployment, replicas } => {
-                write!(f, "the old ReplicaSets of {deployment} want {replicas} pods")
+                write!(f, "the old ReplicaSets of {deployment} have {replicas} desired pods")
             }
             Self::Controller { name, replicas, available } => {
                 write!(f, "the ReplicationController {name} exists")?;
@@ -389,8 +390,8 @@ impl Display for Condition {
             }
             Self::Restarts { labels, count } if labels.is_empty() => write!(f, "containers restarted {count} times"),
             Self::Restarts { labels, count } => write!(f, "containers of {} restarted {count} times", selector(labels)),
-            Self::Events { reason, object: None, count } => write!(f, "{count} events {reason}"),
-            Self::Events { reason, object: Some(object), count } => write!(f, "{count} events {reason} of {object}"),
+            Self::Events { reason, object: None, count } => write!(f, "{count} {reason} events"),
+            Self::Events { reason, object: Some(object), count } => write!(f, "{count} {reason} events for {object}"),
             Self::Pods { image, labels, ready, active } => {
                 write!(f, "pods of {}", image.as_deref().unwrap_or("any image"))?;
                 if !labels.is_empty() {
@@ -402,7 +403,7 @@ impl Display for Condition {
             Self::Acknowledged(count) => write!(f, "{count} writes are acknowledged"),
             Self::FailedRequests(count) => write!(f, "{count} requests have failed"),
             Self::Command { name, is } => write!(f, "the command {name} is {}", format!("{is:?}").to_lowercase()),
-            Self::Served { version, requests } => write!(f, "{requests} requests are answered by {version}"),
+            Self::Served { version, requests } => write!(f, "{requests} requests are served by {version}"),
             Self::All(conditions) => {
                 let texts: Vec<String> = conditions.iter().map(Self::to_string).collect();
                 f.write_str(&texts.join(", and "))

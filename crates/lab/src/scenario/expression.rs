@@ -1,4 +1,5 @@
-//! Expressions in CEL about objects, and the condition that counts objects of any kind by one.
+//! CEL expressions about objects, and the `objects` condition, which counts the objects of any kind that match an
+//! expression.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -10,12 +11,12 @@ use super::condition::{Seen, said};
 use super::count::Count;
 use crate::objects::Change;
 
-/// The most that an evaluation may cost (Kubernetes: for all rules of one object).
+/// The cost limit of one evaluation. Kubernetes uses this limit for all rules of one object.
 const BUDGET: u64 = 10_000_000;
-/// The variables.
+/// The variables that an expression can use.
 const NAMES: [&str; 4] = ["object", "oldObject", "objects", "history"];
 
-/// An expression that is true or false.
+/// A Boolean CEL expression.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Expression {
@@ -24,14 +25,14 @@ pub struct Expression {
 }
 
 impl Expression {
-    /// Evaluates it. `value` is asked for the variables that it uses.
+    /// Evaluates the expression. `value` is called for each variable that the expression uses.
     pub fn holds(&self, value: impl Fn(&str) -> Value) -> Result<bool, String> {
         let used = NAMES.into_iter().filter(|name| self.program.uses(name));
         match self.program.eval(used.map(|name| (name, value(name))).collect(), BUDGET).0 {
             Ok(Value::Bool(holds)) => Ok(holds),
-            Ok(_) => Err("it is neither true nor false".to_owned()),
+            Ok(_) => Err("the result is not a Boolean".to_owned()),
             Err(Failure::Error(text)) => Err(text),
-            Err(Failure::OutOfBudget) => Err("it costs too much".to_owned()),
+            Err(Failure::OutOfBudget) => Err("the cost limit was exceeded".to_owned()),
         }
     }
 }
@@ -43,7 +44,7 @@ impl TryFrom<String> for Expression {
         let program = Program::compile(&text, NAMES.map(Variable::any).to_vec())?;
         match program.is_condition() || program.is_any() {
             true => Ok(Self { text, program }),
-            false => Err(format!("{text:?} is a {}, and not true or false", program.kind())),
+            false => Err(format!("{text:?} is a {}, not true or false", program.kind())),
         }
     }
 }
@@ -68,16 +69,16 @@ impl Display for Expression {
     }
 }
 
-/// Objects of any kind, in the arm's namespace or in none.
+/// A condition on the objects of any kind, in the arm's namespace or cluster-scoped.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ObjectsAre {
-    /// `Box`, or `boxes`.
+    /// The kind or its plural, such as `Box` or `boxes`.
     kind: String,
     name: Option<String>,
     #[serde(default)]
     labels: BTreeMap<String, String>,
-    /// True of the counted ones, each as `object`.
+    /// Counts only the objects for which this expression is true. The variable is `object`.
     #[serde(rename = "where")]
     test: Option<Expression>,
     #[serde(default = "some")]
@@ -89,7 +90,7 @@ const fn some() -> Count {
 }
 
 impl ObjectsAre {
-    /// Checks the condition; the error describes the actual state.
+    /// Checks the condition. The error describes the actual state.
     pub(super) fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
         let state = seen.objects.ok_or("the objects have not been read yet")?;
         let is_meant = |found: &&Change| {
@@ -99,14 +100,14 @@ impl ObjectsAre {
                 && self.name.as_ref().is_none_or(|name| name == found.meta("name"))
                 && self.labels.iter().all(|(key, value)| labels[key].as_str() == Some(value))
         };
-        // An object without the field that is asked for, such as a status, does not count.
+        // An object that lacks a field used by the expression, such as a status, does not count.
         let test = |found: &Change| self.test.as_ref().map_or(Ok(true), |it| it.holds(|_| Value::from(&*found.object)));
         let results: Vec<Result<bool, String>> = state.values().filter(is_meant).map(test).collect();
         let number = results.iter().filter(|result| **result == Ok(true)).count();
         said(self.count.holds(i64::try_from(number).unwrap_or(i64::MAX)), || {
             let problem = results.iter().find_map(|result| result.as_ref().err());
             let problem = problem.map(|problem| format!(" ({problem})")).unwrap_or_default();
-            format!("found {number} such among {} {}{problem}", results.len(), self.kind)
+            format!("found {number} matching among {} {}{problem}", results.len(), self.kind)
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Reads a step: its head (`ctl`, `fault`, ...) decides which type reads all its fields.
+//! Deserializes a step. The step's key (`ctl`, `fault`, ...) selects the type that reads all its fields.
 
 use std::fmt;
 use std::vec;
@@ -10,14 +10,16 @@ use serde_json::Value;
 
 use super::step::{Apply, Await, Ctl, Drain, FaultStep, Heal, Meet, Rest, Resume, Run, StartLoad, Step};
 
-/// Makes the list of heads, and the reader that picks the type for a head.
+/// Generates the lists of step keys, and the function that deserializes the step for a key. A key may have one
+/// deprecated alias, which is accepted but not suggested in errors.
 macro_rules! forms {
-    ($($head:literal => $variant:ident($type:ty)),* $(,)?) => {
+    ($($head:literal $(| $alias:literal)? => $variant:ident($type:ty)),* $(,)?) => {
         const HEADS: &[&str] = &[$($head),*];
+        const STEP_KEY_ALIASES: &[&str] = &[$($($alias,)?)*];
 
         fn read<'de, M: MapAccess<'de>>(head: &str, fields: Fields<M>) -> Result<Step, M::Error> {
             match head {
-                $($head => <$type>::deserialize(MapAccessDeserializer::new(fields)).map(Step::$variant),)*
+                $($head $(| $alias)? => <$type>::deserialize(MapAccessDeserializer::new(fields)).map(Step::$variant),)*
                 other => Err(M::Error::unknown_field(other, HEADS)),
             }
         }
@@ -30,8 +32,8 @@ forms! {
     "apply" => Apply(Apply),
     "drain" => Drain(Drain),
     "await" => Await(Await),
-    "rest" => Rest(Rest),
-    "meet" => Meet(Meet),
+    "sleep" | "rest" => Rest(Rest),
+    "barrier" | "meet" => Meet(Meet),
     "load" => Load(StartLoad),
     "fault" => Fault(Box<FaultStep>),
     "heal" => Heal(Heal),
@@ -56,7 +58,7 @@ impl<'de> Visitor<'de> for StepVisitor {
     fn visit_map<M: MapAccess<'de>>(self, mut map: M) -> Result<Step, M::Error> {
         let mut before = Vec::new();
         while let Some(key) = map.next_key::<String>()? {
-            if HEADS.contains(&key.as_str()) {
+            if HEADS.contains(&key.as_str()) || STEP_KEY_ALIASES.contains(&key.as_str()) {
                 let fields = Fields { before: before.into_iter(), head: Some(key.clone()), value: None, rest: map };
                 return read(&key, fields);
             }
@@ -64,15 +66,16 @@ impl<'de> Visitor<'de> for StepVisitor {
         }
         let there: Vec<String> = before.into_iter().map(|(key, _)| key).collect();
         let heads = HEADS.join(", ");
-        Err(M::Error::custom(format!("a step has exactly one of {heads}; this one has {}", there.join(", "))))
+        Err(M::Error::custom(format!("a step must have exactly one of {heads}; this one has {}", there.join(", "))))
     }
 }
 
-/// The fields of a step: those before its head, the head, and the rest as the file has them.
+/// The fields of a step, replayed in order: the buffered fields before the step key, the step key, and the remaining
+/// fields.
 struct Fields<M> {
     before: vec::IntoIter<(String, Value)>,
     head: Option<String>,
-    /// The value of a field before the head whose key was read.
+    /// The value of the buffered field whose key was just read.
     value: Option<Value>,
     rest: M,
 }

@@ -1,4 +1,4 @@
-//! The load of an arm: which requests its clients send, and where.
+//! The load of an arm: the requests that its clients send, and their destination.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -7,36 +7,37 @@ use serde::{Deserialize, Serialize};
 use squall_api::duration;
 use squall_checkers::traffic::PAUSE;
 
-/// Requests to a service, as a client in the cluster sends them.
+/// Requests to a Service, sent as a client inside the cluster would send them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Load {
-    /// The service's name; empty if the host name leads to it.
+    /// The Service's name. If empty, the Service is found through `host`.
     #[serde(default)]
     pub service: String,
-    /// The port of the service; without one, its first.
+    /// The Service port. Defaults to the first port.
     pub port: Option<Port>,
-    /// The host name that requests are for: without a service, that of an Ingress or of a service.
+    /// The host name of the requests. If `service` is empty, it must be the host of an Ingress or the DNS name of a
+    /// Service.
     #[serde(default)]
     pub host: String,
-    /// The path that requests ask for.
+    /// The request path.
     #[serde(default = "root")]
     pub path: String,
     /// The number of concurrent clients.
     #[serde(default = "few")]
     pub clients: usize,
-    /// The time between the answer to a client and its next request.
+    /// The delay between a response and the client's next request.
     #[serde(default = "pause", with = "duration")]
     pub pause: Duration,
 }
 
-/// A port of a service.
+/// A Service port.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Port {
-    /// Its number.
+    /// The port number.
     Number(u16),
-    /// Its name.
+    /// The port name.
     Name(String),
 }
 
@@ -50,13 +51,13 @@ impl Display for Port {
 }
 
 impl Load {
-    /// So many clients of a service.
+    /// Returns a load of `clients` clients on `service`.
     #[must_use]
     pub fn of(service: &str, clients: usize) -> Self {
         Self { service: service.to_owned(), port: None, host: String::new(), path: root(), clients, pause: PAUSE }
     }
 
-    /// Refuses requests that no client could send.
+    /// Validates the host and the path.
     pub(super) fn check(&self) -> Result<(), String> {
         let has_no = |text: &str, refused: &str| {
             text.chars().all(|letter| letter.is_ascii_graphic() && !refused.contains(letter))
@@ -65,10 +66,10 @@ impl Load {
             return Err("a load needs a `service` or a `host`".to_owned());
         }
         if !has_no(&self.host, "/?#") {
-            return Err(format!("{:?} is no host name", self.host));
+            return Err(format!("{:?} is not a valid host name", self.host));
         }
         if !self.path.starts_with('/') || !has_no(&self.path, "#") {
-            return Err(format!("{:?} is no path: it begins with / and has no spaces", self.path));
+            return Err(format!("{:?} is not a valid path: it must start with / and contain no spaces", self.path));
         }
         Ok(())
     }

@@ -1,4 +1,5 @@
-//! Arms that are repeated: `${key}` in their texts becomes each value of a key.
+//! Expands `forEach`: repeats an arm for each value of a key, and substitutes the value for `${key}` in the arm's
+//! strings.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use serde_json::Value;
 /// The values by key.
 pub type Matrix = BTreeMap<String, Vec<String>>;
 
-/// Every combination of the values; one empty combination without keys.
+/// Returns every combination of the values. An empty matrix has one empty combination.
 pub fn combinations(matrix: &Matrix) -> Vec<Vec<(String, String)>> {
     let mut combinations: Vec<Vec<(String, String)>> = vec![Vec::new()];
     for (key, values) in matrix {
@@ -22,7 +23,7 @@ pub fn combinations(matrix: &Matrix) -> Vec<Vec<(String, String)>> {
     combinations
 }
 
-/// The same with `${key}` replaced in every text. An error if a key has no value.
+/// Returns `item` with `${key}` substituted in every string. Fails if a key has no value.
 pub fn filled<T: Serialize + DeserializeOwned>(item: &T, values: &[(String, String)]) -> Result<T, String> {
     let mut tree = serde_json::to_value(item).map_err(|error| error.to_string())?;
     fill(&mut tree, values)?;
@@ -36,7 +37,7 @@ fn fill(tree: &mut Value, values: &[(String, String)]) -> Result<(), String> {
                 *text = text.replace(&format!("${{{key}}}"), value);
             }
             match text.split_once("${").and_then(|(_, rest)| rest.split_once('}')) {
-                Some((key, _)) => Err(format!("no value for ${{{key}}}: `forEach` names none")),
+                Some((key, _)) => Err(format!("no value for ${{{key}}}: it is not defined in `forEach`")),
                 None => Ok(()),
             }
         }

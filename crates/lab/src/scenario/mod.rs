@@ -1,8 +1,13 @@
-//! Scenarios: what is done to a cluster, which faults occur when, and what is expected. They are data, not programs.
+//! Scenarios: what is done to a cluster, which faults occur when, and what is expected. A scenario is data, not a
+//! program.
 //!
-//! `write` prints them, and `read` parses them from YAML (`form` the steps, `words` command lines, `matrix` repeated arms) and `check`s them. `step`
-//! has their steps, `load` the requests of clients, `condition` the conditions that they wait for (`workload` those on
-//! rollouts, Jobs and claims), `prospect` whether one can still hold, `count` expected counts, `built_in` the built-in ones.
+//! - `read` parses a scenario from YAML, `check` validates it, and `write` prints it.
+//! - `form` deserializes steps, [`command_line`] splits command lines, and `matrix` expands repeated arms.
+//! - `step` defines the steps, and `load` defines the client requests.
+//! - `condition` defines what steps wait for. `workload` adds the conditions on rollouts, Jobs and claims, and `count`
+//!   parses expected counts.
+//! - `prospect` determines whether a condition can still become true.
+//! - [`built_in`] holds the built-in scenarios.
 
 pub mod built_in;
 mod check;
@@ -40,33 +45,33 @@ pub use step::{
 };
 pub use workload::{Rolled, Rollout};
 
-/// The node of a drain that takes the pods of all nodes at once, as when new nodes replace them.
+/// The node name that makes a drain evict the pods of all nodes at once, as when a node pool is replaced.
 pub const ALL_NODES: &str = "all";
 
-/// A scenario, as read from its file or drawn at random.
+/// A scenario, read from a file or generated at random.
 #[derive(Debug, Clone)]
 pub struct Scenario {
     /// The name on the command line, such as `client-interrupted`.
     pub name: String,
     /// A one-sentence summary.
     pub title: String,
-    /// What it shows, and why that matters.
+    /// What the scenario demonstrates and why that matters.
     pub explain: String,
-    /// The number of members of its cluster.
+    /// The configuration of the scenario's cluster.
     pub cluster: Shape,
     /// The time limit for all arms.
     pub limit: Duration,
     /// How long the cluster may take to recover after all faults are healed.
     pub settle: Duration,
-    /// The protection without which the scenario must fail.
+    /// The mutant under which the scenario must fail. A mutant disables one protection in Squall.
     pub mutant: Option<String>,
-    /// The arms, which run side by side.
+    /// The arms, which run in parallel.
     pub arms: Vec<Arm>,
-    /// Not every fault has to take effect, because they are drawn at random.
+    /// Whether faults are allowed to have no effect, as in a random scenario.
     pub faults_may_miss: bool,
-    /// The images of its pods, beside the built-in ones.
+    /// Simulated images in addition to the built-in images.
     pub images: Option<Images>,
-    /// The folder of the files that its commands use.
+    /// The directory that contains the files used by the scenario's commands.
     pub folder: PathBuf,
 }
 
@@ -74,13 +79,13 @@ pub struct Scenario {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Images {
-    /// A file, in the scenario's folder.
+    /// A file, relative to the scenario's directory.
     File(PathBuf),
-    /// The images themselves, as such a file lists them.
+    /// An inline list of images, in the same format as in a file.
     Inline(Vec<serde_json::Map<String, Value>>),
 }
 
-/// The number of members of a scenario's cluster.
+/// The configuration of a scenario's cluster.
 #[derive(Debug, Clone, Serialize, Deserialize, PartialEq, Eq)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 pub struct Shape {
@@ -90,17 +95,17 @@ pub struct Shape {
     pub controller_managers: usize,
     /// The number of nodes.
     pub nodes: usize,
-    /// Its members reach each other over links that faults can break.
+    /// Whether members communicate over links that faults can disrupt.
     pub links: bool,
-    /// Its services try another pod when one refuses a connection, which Kubernetes does not.
+    /// Whether Services try another pod when a connection is refused. Kubernetes does not.
     pub retry_backends: bool,
-    /// Its nodes act on changed endpoints up to a second of the cluster's time later, as kube-proxy may.
+    /// Whether nodes apply endpoint changes up to one second of cluster time late, as kube-proxy may.
     pub late_services: bool,
-    /// The number of clients that write, read and watch config maps and check every answer; 0 disables the checks.
+    /// The number of clients that write, read and watch ConfigMaps and check every response. 0 disables the checks.
     pub checkers: usize,
-    /// The number of clients that only read, beside the checkers.
+    /// The number of clients that only read, in addition to the checkers.
     pub readers: usize,
-    /// The number of clients that only watch, beside the checkers.
+    /// The number of clients that only watch, in addition to the checkers.
     pub watchers: usize,
 }
 
@@ -120,44 +125,45 @@ impl Default for Shape {
     }
 }
 
-/// One of several sequences of steps that run side by side, each in its own namespace unless it says otherwise.
+/// A sequence of steps that runs in parallel with the other arms of its scenario. By default, each arm has its own
+/// namespace.
 #[derive(Debug, Clone)]
 pub struct Arm {
     /// The name of the arm.
     pub name: String,
-    /// The namespace that it shares with other arms; without one, it has one of its own, of its name.
+    /// A namespace shared with other arms. If `None`, the arm uses a namespace with its own name.
     pub namespace: Option<String>,
     /// The steps, in order.
     pub steps: Vec<Step>,
-    /// The conditions that must hold in the end.
+    /// The conditions that must hold at the end.
     pub expect: Vec<Expectation>,
-    /// Failed client requests are the point of this arm and do not degrade the verdict.
+    /// Whether failed client requests are expected in this arm and do not degrade the verdict.
     pub clients_may_fail: bool,
-    /// The numbers of ready pods that it never falls below.
+    /// The minimum numbers of ready pods that workloads must keep.
     pub never_fewer: Vec<Floor>,
 }
 
 impl Arm {
-    /// Returns the namespace of its objects.
+    /// Returns the namespace of the arm's objects.
     #[must_use]
     pub fn namespace(&self) -> &str {
         self.namespace.as_deref().unwrap_or(&self.name)
     }
 
-    /// The commands whose end it waits for, so that their end is no failure.
+    /// Returns the commands that the arm waits for to exit. Their exit is not a failure.
     #[must_use]
     pub fn ending_commands(&self) -> BTreeSet<String> {
         self.conditions().flat_map(Condition::ending_commands).collect()
     }
 
-    /// The conditions of its steps and its expectations.
+    /// Returns the conditions of the arm's steps and expectations.
     pub fn conditions(&self) -> impl Iterator<Item = &Condition> {
         self.steps.iter().flat_map(Step::conditions).chain(self.expect.iter().map(|expected| &expected.condition))
     }
 }
 
 impl Shape {
-    /// The clients that only read or watch, beside the checkers.
+    /// Returns the numbers of read-only and watch-only clients.
     #[must_use]
     pub fn others(&self) -> Others {
         Others { readers: self.readers, watchers: self.watchers }
@@ -172,10 +178,10 @@ impl Scenario {
         (!arms.is_empty()).then(|| Self { arms, ..self.clone() })
     }
 
-    /// Returns the file with its images, which it writes into `folder` if it contains them.
+    /// Returns the path of the scenario's image catalog. Inline images are first written to a file in `dir`.
     ///
     /// # Errors
-    /// If the file cannot be written.
+    /// Returns an error if the file cannot be written.
     pub fn catalogue(&self, folder: &Path) -> anyhow::Result<Option<PathBuf>> {
         match &self.images {
             None => Ok(None),

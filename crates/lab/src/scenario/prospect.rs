@@ -1,4 +1,4 @@
-//! Whether a condition that does not hold can still come to hold.
+//! Determines whether a condition that is false can still become true.
 
 use std::collections::BTreeSet;
 
@@ -9,19 +9,19 @@ use super::count::Count;
 use super::workload::has_ended;
 use crate::faults::CommandState;
 
-/// The prospect of a condition that does not hold, from best to worst.
+/// Whether a false condition can still become true, ordered from best to worst.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Prospect {
-    /// The cluster may bring it about.
+    /// The cluster may make the condition true on its own.
     Open,
-    /// Somebody has to create or change an object first.
+    /// A user must create or change an object first.
     NeedsAChange,
-    /// Never again: it counts what only grows, or needs a command that has ended.
+    /// The condition can never become true: a counter has passed its limit, or a required command has exited.
     None,
 }
 
 impl Condition {
-    /// Returns the prospect of the condition, if it does not hold now.
+    /// Returns the prospect of the condition, assuming that it is false now.
     #[must_use]
     pub fn prospect(&self, seen: &Seen<'_>) -> Prospect {
         let needs_a_change = |is_missing: bool| if is_missing { Prospect::NeedsAChange } else { Prospect::Open };
@@ -63,7 +63,7 @@ impl Condition {
         }
     }
 
-    /// Whether it is about lost requests, each of which has a cause.
+    /// Returns whether the condition counts failed requests, each of which is attributed to a cause.
     #[must_use]
     pub fn is_about_lost_requests(&self) -> bool {
         match self {
@@ -73,7 +73,7 @@ impl Condition {
         }
     }
 
-    /// Whether it needs objects of every kind to be read.
+    /// Returns whether the condition needs objects of every kind to be read.
     #[must_use]
     pub fn is_about_any_kind(&self) -> bool {
         match self {
@@ -83,7 +83,7 @@ impl Condition {
         }
     }
 
-    /// The commands that it wants to have ended.
+    /// Returns the commands that the condition expects to have exited.
     #[must_use]
     pub fn ending_commands(&self) -> BTreeSet<String> {
         match self {
@@ -94,7 +94,7 @@ impl Condition {
     }
 }
 
-/// The prospect of a count that only grows.
+/// Returns the prospect of a condition on a counter that only increases.
 fn grown(wanted: Count, number: impl TryInto<i64>) -> Prospect {
     let number = number.try_into().unwrap_or(i64::MAX);
     let is_past = match wanted {
@@ -116,7 +116,7 @@ mod tests {
 
     use super::*;
 
-    /// A world with the Deployment `web`, which has the image `web:v2`, and the Jobs `done`, which is complete, and `busy`.
+    /// Returns a world with the Deployment `web` (image `web:v2`), the complete Job `done` and the running Job `busy`.
     fn world() -> World {
         let meta = |name: &str| json!({"name": name, "namespace": "arm", "uid": name});
         let template = json!({"spec": {"containers": [{"name": "app", "image": "web:v2"}]}});

@@ -14,17 +14,17 @@ use super::matrix::{Matrix, combinations, filled};
 use super::step::{Expectation, Step};
 use super::{Arm, Images, Scenario, Shape};
 
-/// The limit of scenarios that name none.
+/// Returns the default time limit of a scenario.
 const fn limit() -> Duration {
     Duration::from_secs(180)
 }
 
-/// The time to recover of scenarios that name none.
+/// Returns the default recovery time of a scenario.
 const fn settle() -> Duration {
     Duration::from_secs(60)
 }
 
-/// A scenario as its file has it.
+/// The YAML form of a scenario.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct ScenarioFile {
@@ -43,7 +43,7 @@ struct ScenarioFile {
     arms: Vec<Spanned<ArmForm>>,
 }
 
-/// An arm as a file has it.
+/// The YAML form of an arm.
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct ArmForm {
@@ -69,11 +69,12 @@ fn known_mutant<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Str
     Err(de::Error::custom(format!("unknown mutant {name:?}; known mutants: {known}")))
 }
 
-/// A problem and its place.
+/// An error message and its location in the file.
 type Problem = (Location, String);
 
 impl Scenario {
-    /// Reads a scenario. `file` is the name that errors mention; `folder` is where its commands find their files.
+    /// Parses a scenario. `file` is the file name for error messages, and `dir` is the working directory of the
+    /// scenario's commands.
     pub fn read(text: &str, file: &str, folder: &Path) -> Result<Self, String> {
         let read: ScenarioFile = manifest::typed(text).map_err(|mistake| mistake.in_file(file))?;
         finish(read, folder).map_err(|(at, problem)| format!("{file}:{}:{}: {problem}", at.line(), at.column()))
@@ -109,12 +110,12 @@ fn finish(file: ScenarioFile, folder: &Path) -> Result<Scenario, Problem> {
     })
 }
 
-/// The arm, once for each combination of the values that it is repeated for.
+/// Returns one arm for each combination of the `forEach` values.
 fn repeated(form: ArmForm, at: Location, cluster: &Shape) -> Result<Vec<Arm>, Problem> {
     let combinations = combinations(&form.for_each);
     let arm = checked(form, cluster)?;
     let fill = |values: &Vec<(String, String)>| {
-        // The name is a namespace too.
+        // The name is also used as a namespace, so it must be a valid one.
         let name = filled(&arm.name, values)?.replace([':', '_'], "-").to_lowercase();
         let (steps, expect) = (filled(&arm.steps, values)?, filled(&arm.expect, values)?);
         Ok(Arm { name, steps, expect, ..arm.clone() })
@@ -122,7 +123,7 @@ fn repeated(form: ArmForm, at: Location, cluster: &Shape) -> Result<Vec<Arm>, Pr
     combinations.iter().map(fill).collect::<Result<_, String>>().map_err(|problem| (at, problem))
 }
 
-/// The arm with its faults named, and everything checked that a step says of those before it.
+/// Validates the steps and expectations of an arm, and names its unnamed faults.
 fn checked(form: ArmForm, cluster: &Shape) -> Result<Arm, Problem> {
     let mut known = Known::of(cluster);
     let mut steps = Vec::new();
@@ -185,7 +186,7 @@ arms:
         assert_eq!(faults, ["fault-1", "cut", "fault-1", "cut"]);
     }
 
-    /// An incident is re-enacted with a flaw and with its cure, and the table names it with the same source.
+    /// Each incident has an arm that fails and an arm with the fix, and the README table links it with the same source.
     #[test]
     fn every_incident_can_be_read_and_is_in_the_table() {
         let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../examples/incidents");
@@ -216,6 +217,19 @@ arms:
     }
 
     #[test]
+    fn sleep_and_barrier_accept_old_keys_and_write_new_keys() {
+        for (step, written) in [
+            ("sleep: 1s", "sleep: 1s"),
+            ("rest: 1s", "sleep: 1s"),
+            ("barrier: start", "barrier: start"),
+            ("meet: start", "barrier: start"),
+        ] {
+            let yaml = read(&GOOD.replace("heal: cut", step)).unwrap().to_yaml();
+            assert!(yaml.contains(written), "{yaml}");
+        }
+    }
+
+    #[test]
     fn a_load_is_for_a_service_or_for_a_host_and_a_path() {
         for (form, text) in [
             ("{service: web}", "load of web"),
@@ -235,13 +249,13 @@ arms:
             ("kill: command updater", "kill: command nobody", "x.yaml:14:5: no earlier step starts a command named"),
             ("kill: command updater", "kill: the-moon", "x.yaml:14:19: unknown victim \"the-moon\""),
             ("kill: command updater", "restart: command updater", "x.yaml:14:22: unknown victim \"command updater\""),
-            ("kill: command updater", "tear: node-1", "x.yaml:14:19: \"node-1\" is the wrong sort of victim"),
-            ("kill: command updater", "fullDisk: kubelets", "x.yaml:14:23: \"kubelets\" is the wrong sort"),
-            ("cut: {from: client}", "cut: {from: runtime-0}", "x.yaml:17:25: \"runtime-0\" is the wrong sort"),
+            ("kill: command updater", "tear: node-1", "x.yaml:14:19: \"node-1\" is not a valid victim"),
+            ("kill: command updater", "fullDisk: kubelets", "x.yaml:14:23: \"kubelets\" is not a valid victim"),
+            ("cut: {from: client}", "cut: {from: runtime-0}", "x.yaml:17:25: \"runtime-0\" is not a valid victim"),
             (
                 "cut: {from: client}",
                 "hold: {of: raft-leader}",
-                "x.yaml:17:24: \"raft-leader\" is the wrong sort of victim",
+                "x.yaml:17:24: \"raft-leader\" is not a valid victim",
             ),
             ("cut: {from: client}", "hold: {of: node-1, kind: pods}", "x.yaml:17:38: unknown kind \"pods\""),
             (
@@ -252,10 +266,10 @@ arms:
             ("- heal: cut", "- heal: other", "x.yaml:19:5: no earlier step injects a fault named \"other\""),
             ("- heal: cut", "- heal: cut\n    load: {service: x}", "x.yaml:20:5: unknown field `load`"),
             ("- heal: cut", "- load: {clients: 2}", "x.yaml:19:5: a load needs a `service` or a `host`"),
-            ("- heal: cut", "- load: {service: web, path: cart}", "x.yaml:19:5: \"cart\" is no path"),
+            ("- heal: cut", "- load: {service: web, path: cart}", "x.yaml:19:5: \"cart\" is not a valid path"),
             ("- heal: cut", "- within: 5s", "x.yaml:19:"),
             ("- heal: cut", "- await: {acknowledged: '>=1'}", "x.yaml:19:5: this scenario has no checkers"),
-            ("    for: 1s", "    for: 1s\n    until: {noController: a}", "x.yaml:14:5: a fault has `for` or `until`"),
+            ("    for: 1s", "    for: 1s\n    until: {noController: a}", "x.yaml:14:5: a fault can have `for` or `until`"),
             ("title: An", "cluster: {links: false}\ntitle: An", "x.yaml:17:5: this scenario has no links to break"),
             ("kill:", "slay:", "x.yaml:14:13: unknown variant `slay`"),
             ("expect:", "expects:", "x.yaml:20:3: unknown field `expects`"),
@@ -264,7 +278,7 @@ arms:
             ("step: [", "stage: [", "x.yaml:6:3: no value for ${step}"),
         ] {
             let problem = read(&GOOD.replace(from, to)).unwrap_err();
-            assert!(problem.starts_with(told), "{problem}\nis not\n{told}");
+            assert!(problem.starts_with(told), "{problem}\ndoes not start with\n{told}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The steps of a scenario's arm, which run in order: one type for each form that a step has in a file.
+//! The steps of an arm, which run in order. Each step has one type for its YAML form.
 
 use std::fmt::{self, Display};
 use std::time::Duration;
@@ -12,27 +12,27 @@ use super::load::Load;
 use super::words;
 use crate::faults::Fault;
 
-/// The timeout of conditions that name none.
+/// Returns the default timeout of a condition.
 pub const fn within() -> Duration {
     Duration::from_secs(60)
 }
 
-/// How long an expectation must keep holding, unless it says otherwise.
+/// Returns the default time for which an expectation must keep holding.
 const fn stays() -> Duration {
     Duration::from_secs(2)
 }
 
-/// One step of an arm. `form` reads it.
+/// One step of an arm. The `form` module deserializes it.
 #[derive(Debug, Clone, Serialize)]
 #[serde(untagged)]
 pub enum Step {
-    /// Runs a `ctl` command.
+    /// Runs a `squall` command.
     Ctl(Ctl),
-    /// Runs the user's own program in the background.
+    /// Runs a user-provided program in the background.
     Run(Run),
-    /// Applies objects that the scenario contains.
+    /// Applies objects that are inline in the scenario.
     Apply(Apply),
-    /// Drains a node of the arm's pods.
+    /// Evicts the arm's pods from a node.
     Drain(Drain),
     /// Waits until a condition holds.
     Await(Await),
@@ -40,9 +40,9 @@ pub enum Step {
     Rest(Rest),
     /// Waits for the other arms.
     Meet(Meet),
-    /// Sends requests to a service from now on.
+    /// Starts sending requests to a Service.
     Load(StartLoad),
-    /// Injects a fault, now or at its moment.
+    /// Injects a fault, immediately or when it is triggered.
     Fault(Box<FaultStep>),
     /// Heals a fault.
     Heal(Heal),
@@ -50,14 +50,14 @@ pub enum Step {
     Resume(Resume),
 }
 
-/// Runs a `ctl` command as the arm's own client.
+/// Runs a `squall` command as the arm's client.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Ctl {
-    /// The arguments of `ctl`.
+    /// The arguments of the command.
     #[serde(rename = "ctl", with = "words")]
     pub words: Vec<String>,
-    /// The name of a background command; `None` waits until the command exits.
+    /// The name under which the command runs in the background. If `None`, the step waits until the command exits.
     #[serde(rename = "as")]
     pub background: Option<String>,
     /// The accepted exit code.
@@ -66,29 +66,29 @@ pub struct Ctl {
 }
 
 impl Ctl {
-    /// The command as a user types it. The step itself is shown by its word in the scenario, which programs compare.
+    /// Returns the command as a user would type it. In contrast, [`Step`] is displayed with its scenario key, `ctl`.
     #[must_use]
     pub fn typed(&self) -> String {
         format!("squall {}", words::join(&self.words))
     }
 }
 
-/// Runs the user's own program in the background, such as a controller. It starts again when a kill is healed.
+/// Runs a user-provided program, such as a controller, in the background. The program restarts when a kill is healed.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Run {
     /// The program and its arguments.
     #[serde(rename = "run", with = "words")]
     pub words: Vec<String>,
-    /// The name by which conditions and faults refer to it.
+    /// The name by which conditions and faults refer to the program.
     #[serde(rename = "as")]
     pub name: String,
-    /// The service account of the arm's namespace that it acts as; the admin without one.
+    /// The ServiceAccount in the arm's namespace that the program authenticates as. Defaults to the admin user.
     #[serde(rename = "serviceAccount", default, skip_serializing_if = "Option::is_none")]
     pub service_account: Option<String>,
 }
 
-/// Applies objects that the scenario contains, with `squall apply`.
+/// Applies objects that are inline in the scenario, with `squall apply`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Apply {
@@ -97,7 +97,7 @@ pub struct Apply {
     pub objects: Objects,
 }
 
-/// One object or several, as a manifest has them.
+/// One object or a list of objects.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(untagged)]
 pub enum Objects {
@@ -108,7 +108,7 @@ pub enum Objects {
 }
 
 impl Objects {
-    /// Each object.
+    /// Iterates over the objects.
     pub fn iter(&self) -> impl Iterator<Item = &serde_json::Map<String, Value>> {
         match self {
             Self::Many(objects) => objects.iter(),
@@ -117,21 +117,21 @@ impl Objects {
     }
 }
 
-/// Cordons a node and evicts the arm's pods from it. Other arms keep theirs. It is healed like a fault: the node takes pods
-/// again.
+/// Cordons a node and evicts the arm's pods from it. The pods of other arms stay. A drain is healed like a fault, which
+/// uncordons the node.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Drain {
-    /// The node: `node-1`.
+    /// The node's name, such as `node-1`.
     #[serde(rename = "drain")]
     pub node: String,
-    /// The timeout for its pods to be gone.
+    /// The timeout for the pods to be deleted.
     #[serde(default = "within", with = "duration")]
     pub within: Duration,
-    /// The name by which it is healed; the node's without one.
+    /// The name by which the drain is healed. Defaults to the node's name.
     #[serde(default)]
     pub name: String,
-    /// The arm goes on if its pods are not gone in time.
+    /// Whether the arm continues after a timeout.
     #[serde(default, skip_serializing_if = "is_false")]
     pub optional: bool,
 }
@@ -146,7 +146,7 @@ pub struct Await {
     /// The timeout.
     #[serde(default = "within", with = "duration")]
     pub within: Duration,
-    /// The arm goes on if it does not hold in time.
+    /// Whether the arm continues after a timeout.
     #[serde(default, skip_serializing_if = "is_false")]
     pub optional: bool,
     /// Whether to give up on a rollout as soon as its pods are rejected, unschedulable or unable to start.
@@ -159,12 +159,12 @@ fn is_false(value: &bool) -> bool {
     !value
 }
 
-/// Waits until every other arm with this step has come to it, or has ended.
+/// Waits until every other arm that has a barrier with this name has reached it or has finished.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Meet {
-    /// The name that the arms have in common.
-    #[serde(rename = "meet")]
+    /// The name of the barrier.
+    #[serde(rename = "barrier", alias = "meet")]
     pub name: String,
 }
 
@@ -172,23 +172,23 @@ pub struct Meet {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rest {
-    /// The time.
-    #[serde(rename = "rest", with = "duration")]
+    /// The time to sleep.
+    #[serde(rename = "sleep", alias = "rest", with = "duration")]
     pub time: Duration,
 }
 
-/// Sends requests to a service until the arm ends.
+/// Sends requests to a Service until the arm ends.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct StartLoad {
     /// The requests.
     pub load: Load,
-    /// How long the service may take until it answers.
+    /// The timeout for the Service's first response.
     #[serde(default = "within", with = "duration")]
     pub within: Duration,
 }
 
-/// Heals a fault before its time.
+/// Heals a fault early.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Heal {
@@ -219,26 +219,26 @@ pub enum Exit {
     Any,
 }
 
-/// A fault and its moment.
+/// A fault, and when it is injected and healed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "FaultFields", into = "FaultFields")]
 pub struct FaultStep {
-    /// The name by which it is healed and reported; empty until its arm numbers it.
+    /// The name by which the fault is healed and reported. An unnamed fault gets a numbered name during validation.
     pub name: String,
     /// The fault to inject.
     pub fault: Fault,
-    /// When it is injected.
+    /// When the fault is injected.
     pub moment: Moment,
-    /// When it is healed.
+    /// When the fault is healed.
     pub healing: Healing,
 }
 
 /// When a fault is injected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Moment {
-    /// At once; the following steps wait for it.
+    /// Immediately. The next step starts after the injection.
     Now,
-    /// This long after its step.
+    /// This long after the step is reached.
     After(Duration),
     /// This long after a condition holds.
     When(Condition, Duration),
@@ -247,7 +247,7 @@ pub enum Moment {
 /// When a fault is healed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Healing {
-    /// When a step heals it, or when all arms are done.
+    /// When a `heal` step names the fault, or when all arms have finished.
     InTheEnd,
     /// After this time.
     After(Duration),
@@ -255,7 +255,7 @@ pub enum Healing {
     When(Condition),
 }
 
-/// The fields of a fault's step in a file.
+/// The YAML form of a fault step.
 #[derive(Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct FaultFields {
@@ -268,7 +268,7 @@ struct FaultFields {
     until: Option<Condition>,
 }
 
-/// A duration that may be missing.
+/// A duration that can be wrapped in an `Option` for serde.
 #[derive(Serialize, Deserialize)]
 struct Span(#[serde(with = "duration")] Duration);
 
@@ -286,7 +286,7 @@ impl TryFrom<FaultFields> for FaultStep {
             (None, None) => Healing::InTheEnd,
             (Some(Span(time)), None) => Healing::After(time),
             (None, Some(condition)) => Healing::When(condition),
-            (Some(_), Some(_)) => return Err("a fault has `for` or `until`, not both"),
+            (Some(_), Some(_)) => return Err("a fault can have `for` or `until`, not both"),
         };
         Ok(Self { name: form.name, fault: form.fault, moment, healing })
     }
@@ -310,7 +310,7 @@ impl From<FaultStep> for FaultFields {
 }
 
 impl FaultStep {
-    /// The conditions of its moment and of its healing.
+    /// Returns the conditions that trigger and heal the fault.
     fn conditions(&self) -> Vec<&Condition> {
         let from = if let Moment::When(condition, _) = &self.moment { Some(condition) } else { None };
         let to = if let Healing::When(condition) = &self.healing { Some(condition) } else { None };
@@ -318,47 +318,47 @@ impl FaultStep {
     }
 }
 
-/// A condition that must hold in the end.
+/// A condition that must hold at the end.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Expectation {
     /// The expected condition.
     #[serde(rename = "that")]
     pub condition: Condition,
-    /// How long it may take until it holds.
+    /// The timeout for the condition to become true.
     #[serde(default = "within", with = "duration")]
     pub within: Duration,
-    /// How long it must keep holding.
+    /// How long the condition must keep holding.
     #[serde(default = "stays", with = "duration")]
     pub stays: Duration,
 }
 
 impl Step {
-    /// A `ctl` command whose words have no spaces.
+    /// Returns a `ctl` step for `line`, which is split at spaces.
     #[must_use]
     pub fn ctl(line: &str, exit: Exit) -> Self {
         Self::Ctl(Ctl { words: line.split(' ').map(str::to_owned).collect(), background: None, exit })
     }
 
-    /// Waits until a condition holds.
+    /// Returns a step that waits until `condition` holds.
     #[must_use]
     pub fn until(condition: Condition, within: Duration) -> Self {
         Self::Await(Await { condition, within, optional: false, fail_fast: false })
     }
 
-    /// Waits for a fixed time.
+    /// Returns a step that sleeps for `time`.
     #[must_use]
     pub fn rest(time: Duration) -> Self {
         Self::Rest(Rest { time })
     }
 
-    /// Heals the fault of a name.
+    /// Returns a step that heals the named fault.
     #[must_use]
     pub fn heal(fault: &str) -> Self {
         Self::Heal(Heal { fault: fault.to_owned() })
     }
 
-    /// The conditions that it waits for.
+    /// Returns the conditions that the step waits for.
     #[must_use]
     pub fn conditions(&self) -> Vec<&Condition> {
         match self {
@@ -367,7 +367,7 @@ impl Step {
         }
     }
 
-    /// Whether the arm goes on if its time is over.
+    /// Returns whether the arm continues if the step times out.
     #[must_use]
     pub fn is_optional(&self) -> bool {
         match self {
@@ -377,7 +377,7 @@ impl Step {
         }
     }
 
-    /// The fault that it injects, if it injects one.
+    /// Returns the fault that the step injects, if any.
     #[must_use]
     pub fn fault(&self) -> Option<&FaultStep> {
         match self {
@@ -410,8 +410,8 @@ impl Display for Step {
             }
             Self::Drain(step) => write!(f, "drain {}", step.node),
             Self::Await(step) => write!(f, "await {}", step.condition),
-            Self::Rest(step) => write!(f, "rest {}", duration::format(step.time)),
-            Self::Meet(step) => write!(f, "meet {}", step.name),
+            Self::Rest(step) => write!(f, "sleep {}", duration::format(step.time)),
+            Self::Meet(step) => write!(f, "barrier {}", step.name),
             Self::Load(step) => write!(f, "load of {}", step.load),
             Self::Fault(step) => write!(f, "fault {} ({})", step.name, step.fault),
             Self::Heal(step) => write!(f, "heal {}", step.fault),

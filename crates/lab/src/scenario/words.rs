@@ -1,19 +1,20 @@
-//! A command line in a scenario: one text in the file, words in memory. Quotes work as in a shell.
+//! Converts between a command line, which is one string in YAML, and its arguments. Quoting works as in a shell.
 
 use serde::{Deserialize, Deserializer, Serializer, de};
 
-/// Reads a command line.
+/// Deserializes a command line into arguments.
 pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<String>, D::Error> {
     let line = String::deserialize(deserializer)?;
     shlex::split(&line).ok_or_else(|| de::Error::custom(format!("unbalanced quotes in {line:?}")))
 }
 
-/// Writes a command line.
+/// Serializes arguments as a command line.
 pub fn serialize<S: Serializer>(words: &[String], serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_str(&join(words))
 }
 
-/// A command line of words. Words with a zero byte, which no process can take, are left out.
+/// Joins `args` into a command line, with quotes where needed. Omits arguments that contain a NUL byte, which no
+/// process accepts.
 pub fn join(words: &[String]) -> String {
     let is_plain = |word: &str| word.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_./:=,@%+".contains(&byte));
     let quoted = words.iter().filter_map(|word| match !word.is_empty() && is_plain(word) {

@@ -1,4 +1,4 @@
-//! Conditions on what runs pods besides Deployments: rollouts of any kind, Jobs and their CronJobs, and claims to volumes.
+//! Conditions on workloads: rollouts of any kind, Jobs, CronJobs and PersistentVolumeClaims.
 
 use std::fmt::{self, Display};
 
@@ -26,16 +26,16 @@ pub struct Rollout {
     pub image: Option<String>,
 }
 
-/// A kind with rollouts.
+/// A workload kind that has rollouts.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-#[expect(missing_docs, reason = "the names are Kubernetes' own")]
+#[expect(missing_docs, reason = "the variants are named after Kubernetes kinds")]
 pub enum Rolled {
     Deployment,
     StatefulSet,
     DaemonSet,
 }
 
-/// A rollout as a file has it: the kind is the name of the field.
+/// The YAML form of a rollout condition, in which the field name gives the kind.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields, default)]
 struct RolloutFields {
@@ -87,13 +87,13 @@ impl Rolled {
     }
 }
 
-/// How far a rollout is.
+/// The progress of a rollout.
 struct Progress<'a> {
     meta: &'a ObjectMeta,
     template: &'a PodTemplateSpec,
     observed: i64,
     wanted: i32,
-    /// All pods, those of the newest version, and the available ones.
+    /// The numbers of total, updated and available pods.
     counts: [i32; 3],
 }
 
@@ -113,7 +113,7 @@ impl Rollout {
             Rolled::StatefulSet => seen.world.stateful_sets().find(|found| is_meant(&found.metadata)).map(|found| {
                 let rolling = found.spec.update_strategy.rolling_update.as_ref();
                 let (wanted, status) = (found.spec.replicas.unwrap_or(1), &found.status);
-                // Those below the partition keep their version.
+                // Pods below the partition keep their version, so count them as updated.
                 let kept = rolling.and_then(|rolling| rolling.partition).unwrap_or(0).clamp(0, wanted.max(0));
                 let updated = status.updated_replicas.saturating_add(kept).min(wanted.max(status.updated_replicas));
                 Progress {
@@ -141,7 +141,7 @@ impl Rollout {
         found.ok_or_else(|| format!("there is no {} {}", self.of.kind().info().kind, self.name))
     }
 
-    /// Checks the condition; the error describes the actual state.
+    /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
         let Progress { meta, template, observed, wanted, counts } = self.progress(seen)?;
         let (name, has) = (&meta.name, first_image(&template.spec.containers));
@@ -154,7 +154,7 @@ impl Rollout {
         })
     }
 
-    /// Whether the workload exists and has the expected image, so that its controller can do the rest.
+    /// Returns whether the workload exists and has the expected image, so that its controller can complete the rollout.
     pub fn is_begun(&self, seen: &Seen<'_>) -> bool {
         let has = |progress: Progress<'_>, image: &String| image == first_image(&progress.template.spec.containers);
         self.progress(seen).is_ok_and(|progress| self.image.as_ref().is_none_or(|image| has(progress, image)))
@@ -168,17 +168,17 @@ impl Display for Rollout {
     }
 }
 
-/// How a Job is.
+/// The state of a Job.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum JobState {
-    /// It has as many successes as it wants.
+    /// The Job has reached its completions.
     Complete,
-    /// It has reached one of its limits.
+    /// The Job has exceeded one of its limits.
     Failed,
-    /// Its pods may not run now.
+    /// The Job is suspended.
     Suspended,
-    /// None of these.
+    /// The Job is in none of the other states.
     Running,
 }
 
@@ -194,12 +194,12 @@ impl JobState {
     }
 }
 
-/// Whether a Job has ended. Its status changes no more.
+/// Returns whether a Job has finished. The status of a finished Job no longer changes.
 pub fn has_ended(job: &Job) -> bool {
     matches!(JobState::of(job), JobState::Complete | JobState::Failed)
 }
 
-/// A Job exists.
+/// A condition on a Job.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct JobIs {
@@ -207,11 +207,11 @@ pub struct JobIs {
     pub name: String,
     /// The expected state; `None` accepts any.
     pub is: Option<JobState>,
-    /// The number of successes in its status.
+    /// The number of succeeded pods in the Job's status.
     pub succeeded: Option<Count>,
-    /// The number of failed pods in its status.
+    /// The number of failed pods in the Job's status.
     pub failed: Option<Count>,
-    /// The number of pods in its status that run or will.
+    /// The number of pending and running pods in the Job's status.
     pub active: Option<Count>,
 }
 
@@ -221,7 +221,7 @@ impl JobIs {
         seen.world.jobs().find(|job| is_in(&job.metadata, seen.namespace, &self.name))
     }
 
-    /// Checks the condition; the error describes the actual state.
+    /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
         let job = self.find(seen).ok_or_else(|| format!("there is no Job {}", self.name))?;
         let (state, status) = (JobState::of(job), &job.status);
@@ -251,13 +251,13 @@ impl Display for JobIs {
     }
 }
 
-/// The Jobs that a CronJob has made and that still exist.
+/// A condition on the existing Jobs of a CronJob.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct JobsOf {
     /// The CronJob's name.
     pub cron_job: String,
-    /// The state of the counted Jobs; `None` counts all.
+    /// Counts only Jobs in this state. `None` counts all Jobs.
     pub is: Option<JobState>,
     /// The number of Jobs.
     pub count: Count,
@@ -269,7 +269,7 @@ impl JobsOf {
         seen.world.cron_jobs().find(|cron_job| is_in(&cron_job.metadata, seen.namespace, &self.cron_job))
     }
 
-    /// Checks the condition; the error describes the actual state.
+    /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
         let owner = self.find(seen).ok_or_else(|| format!("there is no CronJob {}", self.cron_job))?;
         let own = seen.world.jobs().filter(|job| {
@@ -277,7 +277,7 @@ impl JobsOf {
                 && self.is.is_none_or(|wanted| wanted == JobState::of(job))
         });
         let number = i64::try_from(own.count()).unwrap_or(i64::MAX);
-        said(self.count.holds(number), || format!("{} has {number} such Jobs", self.cron_job))
+        said(self.count.holds(number), || format!("{} has {number} matching Jobs", self.cron_job))
     }
 }
 
@@ -288,7 +288,7 @@ impl Display for JobsOf {
     }
 }
 
-/// A claim to a volume is in a phase.
+/// A condition on the phase of a PersistentVolumeClaim.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClaimIs {
@@ -298,20 +298,20 @@ pub struct ClaimIs {
     pub is: ClaimPhase,
 }
 
-/// The phase of a claim.
+/// The phase of a PersistentVolumeClaim.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum ClaimPhase {
-    /// It has no volume yet.
+    /// The claim is not bound yet.
     Pending,
-    /// It has its volume.
+    /// The claim is bound to a volume.
     Bound,
-    /// Its volume is gone.
+    /// The claim's volume no longer exists.
     Lost,
 }
 
 impl ClaimIs {
-    /// Checks the condition; the error describes the actual state.
+    /// Checks the condition. The error describes the actual state.
     pub fn holds(&self, seen: &Seen<'_>) -> Result<(), String> {
         let found = seen.world.claims().find(|claim| is_in(&claim.metadata, seen.namespace, &self.name));
         let phase = &found.ok_or_else(|| format!("there is no claim {}", self.name))?.status.phase;
@@ -406,7 +406,7 @@ mod tests {
                 "one is complete: 2 pods succeeded, 1 failed, 0 are active",
             ),
             (json!({"jobs": {"cronJob": "nightly", "count": 2}}), ""),
-            (json!({"jobs": {"cronJob": "nightly", "is": "failed", "count": 2}}), "nightly has 1 such Jobs"),
+            (json!({"jobs": {"cronJob": "nightly", "is": "failed", "count": 2}}), "nightly has 1 matching Jobs"),
             (json!({"claim": {"name": "data", "is": "bound"}}), ""),
             (json!({"claim": {"name": "data", "is": "pending"}}), "the claim data is bound"),
         ] {

@@ -1,4 +1,4 @@
-//! Writes a scenario as a file that [`Scenario::read`] accepts.
+//! Writes a scenario in the YAML format that [`Scenario::read`] accepts.
 
 use serde_json::{Value, json};
 use squall_api::{duration, manifest};

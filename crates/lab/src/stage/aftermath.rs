@@ -1,4 +1,4 @@
-//! Finds pods that still serve after a run although they were removed.
+//! Finds pods that were removed but still accept connections after a run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -12,7 +12,7 @@ use squall_referee::history::{Fate, History, Subject, World};
 /// The timeout for connecting to a removed pod.
 const KNOCK: Duration = Duration::from_millis(500);
 
-/// Returns an error text for each removed pod that still serves.
+/// Returns an error message for each removed pod that still accepts connections.
 pub async fn zombies(history: &History, world: &World) -> Vec<String> {
     let taken: BTreeSet<&str> = world.pods().map(|pod| pod.status.pod_ip.as_str()).collect();
     let mut gone: BTreeMap<SocketAddr, String> = BTreeMap::new();
@@ -20,7 +20,7 @@ pub async fn zombies(history: &History, world: &World) -> Vec<String> {
         let Subject::Pod(pod) = &change.subject else { continue };
         let ip = pod.status.pod_ip.as_str();
         let ports = pod.spec.containers.iter().flat_map(|container| &container.ports).map(|port| port.container_port);
-        // The chapter's images listen on this port without declaring it.
+        // The kubia example images listen on port 8080 without declaring it.
         for port in ports.chain([8080]).filter(|_| !taken.contains(ip)) {
             if let Ok(address) = format!("{ip}:{port}").parse() {
                 gone.insert(address, pod.metadata.name.clone());
@@ -29,7 +29,7 @@ pub async fn zombies(history: &History, world: &World) -> Vec<String> {
     }
     let knocked = gone.iter().map(|(address, pod)| async move {
         let open = tokio::time::timeout(KNOCK, TcpStream::connect(address)).await;
-        matches!(open, Ok(Ok(_))).then(|| format!("the pod {pod} was removed, but something answers at {address}"))
+        matches!(open, Ok(Ok(_))).then(|| format!("the pod {pod} was removed, but {address} still accepts connections"))
     });
     join_all(knocked).await.into_iter().flatten().collect()
 }

@@ -1,4 +1,4 @@
-//! Runs the steps of one arm, in order, in the arm's own namespace.
+//! Runs the steps of one arm in order.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -33,29 +33,29 @@ use crate::scenario::{
 
 /// The last line of a command whose time ran out.
 const OUT_OF_TIME: [&str; 4] = ["timed out", "deadline", "did not complete within", "no apiserver answered"];
-/// How long the token of a program lasts: longer than any run.
+/// The lifetime of a program's token, which is longer than any run.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// An arm while it runs.
+/// Runs one arm and holds its progress.
 pub struct ArmStage {
     shared: Arc<Shared>,
     arm: Arc<Arm>,
-    /// Faults that wait for their moment or are in force.
+    /// The tasks of the faults that are pending or active.
     living: JoinSet<()>,
     orders: BTreeMap<String, watch::Sender<Order>>,
-    /// The nodes that do not take pods until they are healed.
+    /// The drains that have not been healed yet.
     drained: Vec<Drain>,
     stopped: Option<Problem>,
-    /// The service under load, and since when.
+    /// The Service under load and the time when the load started.
     loaded: Option<(String, Duration)>,
     steps: Vec<StepRecord>,
     commands: usize,
-    /// What the current step has waited for in vain.
+    /// The obstacle that prevented the current step's condition from holding.
     obstacle: Option<Obstacle>,
 }
 
 impl ArmStage {
-    /// Prepares an arm, whose namespace exists.
+    /// Creates the runner for an arm. The arm's namespace must exist.
     pub fn enter(stage: Arc<Stage>, arm: Arm, slot: usize) -> Self {
         let programs =
             arm.steps.iter().filter_map(|step| if let Step::Run(run) = step { Some(&run.name) } else { None });
@@ -80,7 +80,7 @@ impl ArmStage {
         }
     }
 
-    /// Runs the steps. An error in a step, or in a program of the arm, ends the arm, not the scenario.
+    /// Runs the steps. An error in a step or in one of the arm's programs stops the arm, but not the scenario.
     pub async fn run(&mut self) -> anyhow::Result<()> {
         let (arm, shared) = (self.arm.clone(), self.shared.clone());
         for step in &arm.steps {
@@ -97,7 +97,7 @@ impl ArmStage {
                 }
                 taken => (None, taken.err()),
             };
-            missed.iter().for_each(|missed| shared.note(format!("went on: {missed}")));
+            missed.iter().for_each(|missed| shared.note(format!("continued: {missed}")));
             let obstacle = self.obstacle.take();
             self.steps.push(StepRecord { text: step.to_string(), from, to: shared.stage.now(), missed, obstacle });
             if let Some(error) = error {
@@ -109,7 +109,7 @@ impl ArmStage {
         Ok(())
     }
 
-    /// Records why the arm was not run to its end. Its faults end at once.
+    /// Records the error that stopped the arm, and heals its faults immediately.
     pub fn stopped_by(&mut self, error: &anyhow::Error) {
         if self.stopped.is_none() {
             let of_step = error.downcast_ref::<OutOfTime>().map(|late| late.limit);
@@ -174,7 +174,7 @@ impl ArmStage {
         match prospect {
             _ if blocker.is_some() => Err(Blocked(format!("the rollout is blocked: {seen}{why}")).into()),
             Prospect::Open => Err(late(format!("waited {within:?} for: {condition}; last seen: {seen}{why}"), *within)),
-            Prospect::NeedsAChange | Prospect::None => bail!("this cannot hold any more: {condition}; {seen}{why}"),
+            Prospect::NeedsAChange | Prospect::None => bail!("the condition can no longer hold: {condition}; {seen}{why}"),
         }
     }
 
@@ -196,10 +196,10 @@ impl ArmStage {
         waited(process, &line, *exit).await
     }
 
-    /// Applies the objects, as a user would from a file.
+    /// Writes the objects to a file and applies it, as a user would.
     async fn apply(&mut self, step: &Apply) -> anyhow::Result<()> {
         self.commands += 1;
-        let file = tempfile::Builder::new().suffix(".json").tempfile().context("making a manifest")?;
+        let file = tempfile::Builder::new().suffix(".json").tempfile().context("creating a manifest file")?;
         let list = json!({"apiVersion": "v1", "kind": "List", "items": step.objects});
         let list = match &step.objects {
             Objects::Many(_) => list,
@@ -228,7 +228,7 @@ impl ArmStage {
                 let left = drain::on(client, node, &self.shared.namespace).await?;
                 let left: Vec<&str> = left.iter().map(|pod| pod.metadata.name.as_str()).collect();
                 let text = format!(
-                    "waited {:?} until the pods were gone from {node}: {} stayed",
+                    "waited {:?} for {node} to be drained; remaining pods: {}",
                     step.within,
                     left.join(", ")
                 );
@@ -252,7 +252,7 @@ impl ArmStage {
     async fn program(&mut self, Run { words, name, service_account }: &Run) -> anyhow::Result<()> {
         self.commands += 1;
         let (program, arguments) = words.split_first().context("`run` names no program")?;
-        // A path is relative to the scenario's folder.
+        // A path is relative to the scenario's directory.
         let beside = self.shared.stage.folder.join(program);
         let program = if program.contains('/') { beside } else { PathBuf::from(program) };
         let mut command = self.started_with(Some(program), arguments.to_vec());
@@ -260,7 +260,7 @@ impl ArmStage {
         if let Some(account) = service_account {
             let (client, namespace) = (&self.shared.stage.client, self.shared.namespace.clone());
             let token = client.token(&namespace, account, TOKEN_LIFETIME).await;
-            let token = token.with_context(|| format!("a token of the service account {account}"))?;
+            let token = token.with_context(|| format!("requesting a token for the service account {account}"))?;
             command.account = Some(Account { namespace, name: account.clone(), token });
         }
         let process = self.shared.stage.cluster.lock().await.start_client(&command)?;
@@ -271,7 +271,7 @@ impl ArmStage {
 
     async fn load(&mut self, StartLoad { load, within }: &StartLoad) -> anyhow::Result<()> {
         let Ok(found) = tokio::time::timeout(*within, destination::find(&self.shared, load)).await else {
-            return Err(late(format!("{load} did not answer within {within:?}"), *within));
+            return Err(late(format!("{load} did not respond within {within:?}"), *within));
         };
         let Found { service, to } = found?;
         let text = format!("{} clients send requests to {load}", load.clients);
@@ -286,7 +286,7 @@ impl ArmStage {
         let (order, mut orders) = watch::channel(Order::Live);
         self.orders.insert(step.name.clone(), order);
         let (shared, step) = (self.shared.clone(), step.clone());
-        // The task keeps running when its waiter is gone: the fault must still be healed.
+        // The task keeps running if this future is dropped, because the fault must still be healed.
         let (begun, is_begun) = oneshot::channel();
         let is_now = step.moment == Moment::Now;
         self.living.spawn(async move {
@@ -294,7 +294,7 @@ impl ArmStage {
                 return faults::never_came(&shared, &step);
             }
             let active = faults::begin(&shared, &step).await;
-            // Only a fault that starts at once is waited for.
+            // The receiver is gone unless the fault is injected immediately.
             begun.send(()).ok();
             if let Some(active) = active {
                 faults::live(shared, step, active, orders).await;
@@ -305,10 +305,10 @@ impl ArmStage {
         }
     }
 
-    /// Orders the arm's faults to end: those without their own end, or all of them.
+    /// Sends `directive` to all faults of the arm.
     pub fn order(&self, order: Order) {
         for orders in self.orders.values() {
-            // Never weaken an order: a fault that was ordered to heal must heal.
+            // Never weaken a directive: a fault that was told to heal must heal.
             orders.send_if_modified(|given| std::mem::replace(given, (*given).max(order)) != *given);
         }
     }
@@ -316,7 +316,7 @@ impl ArmStage {
     /// Waits until all faults are healed.
     pub async fn healed(&mut self) -> anyhow::Result<()> {
         while let Some(ended) = self.living.join_next().await {
-            ended.context("a fault")?;
+            ended.context("running a fault")?;
         }
         for drain in std::mem::take(&mut self.drained) {
             self.undrain(&drain).await?;
@@ -324,7 +324,7 @@ impl ArmStage {
         Ok(())
     }
 
-    /// Waits until no pod of the arm is terminating: until then, clients may still be sent to one.
+    /// Waits until no pod of the arm is terminating, because requests may still be routed to a terminating pod.
     pub async fn quiet(&self, limit: Duration) {
         let witness = &self.shared.stage.witness;
         let mut news = witness.news();
@@ -340,16 +340,16 @@ impl ArmStage {
             }
         };
         if tokio::time::timeout(limit, all_gone).await.is_err() {
-            self.shared.note(format!("some pods still terminate after {limit:?}"));
+            self.shared.note(format!("some pods are still terminating after {limit:?}"));
         }
     }
 
-    /// Whether a command or a program of the arm is still at work.
+    /// Returns whether any command or program of the arm is still running.
     pub fn is_at_work(&self) -> bool {
         self.shared.commands.are_at_work()
     }
 
-    /// Checks the expectations. Nothing is expected of an arm that was stopped.
+    /// Checks the expectations. An arm that was stopped has none.
     pub async fn expectations(&self, users: Users) -> Vec<Expected> {
         let expect = if self.stopped.is_none() { self.arm.expect.as_slice() } else { &[] };
         join_all(expect.iter().map(|expectation| self.expectation(expectation, users))).await
@@ -359,9 +359,9 @@ impl ArmStage {
         let reached = tokio::select! {
             biased;
             reached = self.shared.until(condition, *within, users) => reached.map_err(|unmet| match unmet.prospect {
-                Prospect::Open => (format!("it did not hold within {within:?}: {}", unmet.seen), Basis::Time(*within)),
-                Prospect::NeedsAChange => (format!("nobody is left to change that: {}", unmet.seen), Basis::Time(LAG)),
-                Prospect::None => (format!("it cannot hold any more: {}", unmet.seen), basis_of(condition)),
+                Prospect::Open => (format!("did not hold within {within:?}: {}", unmet.seen), Basis::Time(*within)),
+                Prospect::NeedsAChange => (format!("no remaining step can make this true: {}", unmet.seen), Basis::Time(LAG)),
+                Prospect::None => (format!("can no longer hold: {}", unmet.seen), basis_of(condition)),
             }),
             failure = self.shared.failed_program() => Err((failure, Basis::History)),
         };
@@ -378,7 +378,7 @@ impl ArmStage {
         }
     }
 
-    /// Ends the background commands and the load, and returns the arm's record.
+    /// Stops the background commands and the load, and returns the arm's record.
     pub async fn finish(self, expected: Vec<Expected>) -> ArmRecord {
         for (name, end) in self.shared.commands.gone() {
             self.shared.note(format!("{name} {end}"));
@@ -407,12 +407,12 @@ impl ArmStage {
     }
 }
 
-/// How it is known that a condition cannot hold any more.
+/// Returns the basis for concluding that `condition` can no longer hold.
 fn basis_of(condition: &Condition) -> Basis {
     if condition.is_about_lost_requests() { Basis::LostRequests } else { Basis::History }
 }
 
-/// Waits for a command of the arm, and checks how it ended.
+/// Waits for a command to exit and checks its exit code.
 async fn waited(mut process: ClientProcess, line: &str, wanted: Exit) -> anyhow::Result<()> {
     let start = Instant::now();
     let code = loop {
@@ -437,7 +437,7 @@ async fn waited(mut process: ClientProcess, line: &str, wanted: Exit) -> anyhow:
     if OUT_OF_TIME.iter().any(|words| last.contains(words)) { Err(late(text, start.elapsed())) } else { bail!(text) }
 }
 
-/// The error of a step that did not get done within a time.
+/// Returns the error for a step that timed out.
 fn late(text: String, limit: Duration) -> anyhow::Error {
     OutOfTime { text, limit }.into()
 }

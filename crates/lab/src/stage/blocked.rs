@@ -1,4 +1,4 @@
-//! Recognizes a rollout that waiting will not finish, so that a step can give up early.
+//! Detects a rollout that cannot finish, so that a step can give up early.
 
 use std::time::{Duration, Instant};
 
@@ -12,12 +12,12 @@ use squall_referee::history::World;
 use super::shared::Shared;
 use crate::scenario::{Rolled, Rollout};
 
-/// How long a blocker must last. Shorter ones are normal while objects are being created.
+/// How long a blocker must persist. Brief blockers are normal while objects are being created.
 const CONFIRMATION: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
-/// The number of restarts from which a container counts as crash-looping.
+/// The number of restarts at which a container counts as crash-looping.
 const CRASH_LOOP_RESTARTS: i32 = 2;
-/// The reasons of a waiting container that the kubelet could not start.
+/// The waiting reasons of a container that the kubelet could not start.
 const START_FAILURES: [&str; 6] = [
     "CreateContainerConfigError",
     "ErrImageNeverPull",
@@ -32,7 +32,7 @@ const START_FAILURES: [&str; 6] = [
 #[error("{0}")]
 pub struct Blocked(pub String);
 
-/// Returns once a rollout has been blocked for [`CONFIRMATION`].
+/// Returns the blocker once a rollout has been blocked for [`CONFIRMATION_TIME`].
 pub async fn confirmed(shared: &Shared, rollout: &Rollout) -> Blocker {
     let mut since = None;
     loop {

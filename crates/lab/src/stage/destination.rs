@@ -1,4 +1,4 @@
-//! Finds where the requests of a load go: to a service, at the address that a client in the cluster would use.
+//! Resolves the destination of a load: a Service, at the address that a client inside the cluster would use.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -14,29 +14,29 @@ use super::ingress::{self, Backend};
 use super::shared::Shared;
 use crate::scenario::Load;
 
-/// The domains that may follow the name and the namespace of a service.
+/// The DNS suffixes that may follow the name and namespace of a Service.
 const DOMAINS: [&str; 3] = ["", "svc", "svc.cluster.local"];
 
-/// So many answers in a row leave out none of a few pods.
+/// The number of consecutive successful responses that is likely to cover every pod of a small Service.
 const ANSWERS: usize = 12;
-/// How long a service has for them.
+/// The time limit for receiving those responses.
 const SETTLING: Duration = Duration::from_secs(1);
-/// The rest after a request that failed.
+/// The delay after a failed request.
 const LOOK: Duration = Duration::from_millis(10);
 
-/// A service that answers.
+/// A Service that responds.
 pub struct Found {
-    /// The service's name.
+    /// The Service's name.
     pub service: String,
-    /// The destination of its clients' requests.
+    /// The destination of the requests.
     pub to: Destination,
 }
 
-/// Waits until the service of a load answers. Something that waiting cannot mend is an error at once.
+/// Waits until the Service of a load responds. Fails immediately on an error that waiting cannot fix.
 pub async fn find(shared: &Shared, load: &Load) -> anyhow::Result<Found> {
-    let found = wait_for("the service to answer", || async {
+    let found = wait_for("the service to respond", || async {
         let Some(backend) = backend(shared, load).await.map_err(|error| error.to_string())? else {
-            return Err(format!("no service and no Ingress is for {load}"));
+            return Err(format!("no Service or Ingress matches {load}"));
         };
         let services: Api<Service> = Api::new(shared.stage.client.clone(), &shared.namespace);
         let service = services.get(&backend.service).await.map_err(|error| error.to_string())?;
@@ -55,8 +55,8 @@ pub async fn find(shared: &Shared, load: &Load) -> anyhow::Result<Found> {
     Ok(found)
 }
 
-/// Waits until a service answers each time. One of its pods may answer while another, which counts as ready because it has
-/// no probe, does not listen yet.
+/// Waits until a Service responds consistently. A pod without a readiness probe counts as ready before it listens, so
+/// one successful response is not enough.
 async fn settle(to: &Destination) {
     let settled = async {
         let mut answers = 0_usize;
@@ -69,11 +69,11 @@ async fn settle(to: &Destination) {
             }
         }
     };
-    // A scenario may be about requests that go on failing.
+    // Ignore the timeout: a scenario may be about requests that keep failing.
     drop(tokio::time::timeout(SETTLING, settled).await);
 }
 
-/// Returns the service that a load names, or that its host name and its path lead to.
+/// Returns the Service that a load names directly, or that its host and path route to.
 async fn backend(shared: &Shared, load: &Load) -> Result<Option<Backend>, squall_client::Error> {
     let port = load.port.as_ref().map(ToString::to_string).unwrap_or_default();
     if !load.service.is_empty() {
@@ -95,7 +95,8 @@ async fn backend(shared: &Shared, load: &Load) -> Result<Option<Backend>, squall
     Ok(ingress::backend(&specs.collect::<Vec<_>>(), &load.host, &load.path))
 }
 
-/// Returns the service that a host name means in a namespace: `web`, `web.shop` or `web.shop.svc.cluster.local`.
+/// Returns the Service that `host` refers to in `namespace`, for names like `web`, `web.shop` and
+/// `web.shop.svc.cluster.local`.
 fn named<'a>(host: &'a str, namespace: &str) -> Option<&'a str> {
     let mut parts = host.splitn(3, '.');
     let (name, of, domain) = (parts.next()?, parts.next().unwrap_or(namespace), parts.next().unwrap_or_default());
@@ -114,7 +115,7 @@ fn destination(shared: &Shared, load: &Load, service: &Service, frontend: Fronte
     }
 }
 
-/// Returns the address of any ready pod, as the name service of a cluster would for a service without an address.
+/// Returns the address of a random ready pod, as cluster DNS would for a headless Service.
 fn any_endpoint(witness: &Witness, namespace: &str, service: &str, port: &ServicePort) -> Option<SocketAddr> {
     let addresses = witness.look(|world| endpoints(world, namespace, service, port));
     fastrand::choice(addresses)

@@ -1,4 +1,5 @@
-//! Drains a node for one arm: cordons it, and evicts the arm's own pods, except those of DaemonSets. Other arms keep theirs.
+//! Drains a node for one arm: cordons the node and evicts the arm's pods, except DaemonSet pods. The pods of other arms
+//! stay.
 
 use std::time::Duration;
 
@@ -11,12 +12,14 @@ use squall_client::{Api, Client, ResourceRef};
 
 use crate::scenario::ALL_NODES;
 
-/// How long to wait before retrying an eviction that a budget forbids. kubectl waits 5 s of the cluster's time.
+/// The delay before retrying an eviction that a `PodDisruptionBudget` blocks. kubectl waits 5 s, which is 500 ms at
+/// `fast` timing.
 const RETRY: Duration = Duration::from_millis(500);
-/// How often to look whether a pod is gone.
+/// How often to check whether a pod is deleted.
 const LOOK: Duration = Duration::from_millis(50);
 
-/// Cordons a node, evicts the pods of a namespace from it, and waits until they are gone. Returns how many there were.
+/// Cordons a node, evicts the pods of `namespace` from it, and waits until they are deleted. Returns the number of
+/// pods.
 pub async fn drain(client: &Client, node: &str, namespace: &str) -> anyhow::Result<usize> {
     schedule(client, node, Scheduling::Stopped).await?;
     let (pods, there) = (Api::<Pod>::new(client.clone(), namespace), on(client, node, namespace).await?);
@@ -34,27 +37,28 @@ pub async fn drain(client: &Client, node: &str, namespace: &str) -> anyhow::Resu
     Ok(there.len())
 }
 
-/// Returns the pods of a namespace that a drain removes from a node.
+/// Returns the pods of `namespace` that a drain evicts from `node`.
 pub async fn on(client: &Client, node: &str, namespace: &str) -> anyhow::Result<Vec<Pod>> {
     let pods: Api<Pod> = Api::new(client.clone(), namespace);
     let fields = if node == ALL_NODES { "spec.nodeName!=".to_owned() } else { format!("spec.nodeName={node}") };
     let mut there = pods.list("", &fields).await?;
-    // A DaemonSet would replace its pod on the same node at once.
+    // A DaemonSet would immediately recreate its pod on the same node.
     let is_daemon = |pod: &Pod| meta::controller_of(&pod.metadata).is_some_and(|owner| owner.kind == "DaemonSet");
     there.retain(|pod| !is_pod_terminal(pod) && !is_daemon(pod));
     Ok(there)
 }
 
-/// Whether new pods may come to a node.
+/// Whether new pods may be scheduled on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scheduling {
-    /// The node is cordoned: none may.
+    /// The node is cordoned.
     Stopped,
     /// The node is not cordoned.
     Allowed,
 }
 
-/// Cordons a node, or uncordons it. All at once stand for their new ones too, and take pods.
+/// Cordons or uncordons a node. Does nothing for [`ALL_NODES`], because the nodes then also stand in for their
+/// replacements and must accept pods.
 pub async fn schedule(client: &Client, node: &str, scheduling: Scheduling) -> anyhow::Result<()> {
     if node == ALL_NODES {
         return Ok(());

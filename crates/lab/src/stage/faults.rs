@@ -1,4 +1,4 @@
-//! Runs a fault: waits for its moment, injects it, and heals it.
+//! Runs the lifecycle of a fault: waits for its trigger, injects it, and heals it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,18 +10,18 @@ use super::shared::{Shared, Users};
 use crate::faults::{Active, NotThere};
 use crate::scenario::{Condition, FaultStep, Healing, Moment};
 
-/// An order to a fault.
+/// An instruction from an arm to its faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Order {
     /// Run normally.
     Live,
-    /// The arm's steps are done: a pending fault is skipped, and a fault without its own end is healed.
+    /// The arm's steps have finished. A pending fault is skipped, and a fault without a fixed duration is healed.
     Over,
-    /// Heal at once.
+    /// Heal immediately.
     Heal,
 }
 
-/// Waits for the fault's moment; returns false if the arm's steps ended first.
+/// Waits for the fault's trigger. Returns `false` if the arm's steps finished first.
 pub async fn moment(shared: &Arc<Shared>, step: &FaultStep, order: &mut watch::Receiver<Order>) -> bool {
     match &step.moment {
         Moment::Now => true,
@@ -57,7 +57,7 @@ pub async fn begin(shared: &Arc<Shared>, step: &FaultStep) -> Option<(Active, Du
     }
 }
 
-/// Waits for the fault's end, and heals it.
+/// Keeps the fault active until it is due to be healed, and then heals it.
 pub async fn live(
     shared: Arc<Shared>,
     step: FaultStep,
@@ -66,7 +66,7 @@ pub async fn live(
 ) {
     let end = async {
         match &step.healing {
-            // If the sender is gone, the run is over too.
+            // If the sender was dropped, the run is over too.
             Healing::InTheEnd => drop(order.wait_for(|order| *order >= Order::Over).await),
             Healing::After(time) => drop(sooner(&mut order, Order::Heal, tokio::time::sleep(*time)).await),
             Healing::When(condition) => drop(sooner(&mut order, Order::Over, until(&shared, condition)).await),
@@ -81,17 +81,17 @@ pub async fn live(
     keep(&shared, &step, InForce { victims, harm, from, to }, receipt);
 }
 
-/// Records a fault whose moment never came.
+/// Records a fault that was never triggered.
 pub fn never_came(shared: &Shared, step: &FaultStep) {
     let now = shared.stage.now();
     let text = match &step.moment {
-        Moment::When(condition, _) => format!("its condition never held: {condition}"),
-        Moment::Now | Moment::After(_) => "its moment never came".to_owned(),
+        Moment::When(condition, _) => format!("the trigger condition never held: {condition}"),
+        Moment::Now | Moment::After(_) => "the arm finished before the fault was due".to_owned(),
     };
     keep(shared, step, InForce::never(now), Receipt { bit: false, failed: false, text });
 }
 
-/// The victims of a fault, and the time in which they were broken.
+/// The victims of a fault and the period in which it was active.
 struct InForce {
     victims: Vec<String>,
     harm: Harm,
@@ -112,17 +112,17 @@ fn keep(shared: &Shared, step: &FaultStep, in_force: InForce, receipt: Receipt) 
     shared.stage.keep(FaultRecord { arm, name, text, victims, from, to, receipt, harm });
 }
 
-/// Returns when the condition holds; never if it cannot any more.
+/// Returns when the condition holds. Never returns if the condition can no longer hold.
 async fn until(shared: &Shared, condition: &Condition) {
     if shared.until(condition, Duration::MAX, Users::Act).await.is_err() {
         std::future::pending::<()>().await;
     }
 }
 
-/// Returns true if `other` completes before the order.
+/// Returns `true` if `other` completes before `directive` is received.
 async fn sooner(orders: &mut watch::Receiver<Order>, order: Order, other: impl Future<Output = ()>) -> bool {
     tokio::select! {
-        // Check `other` first: a moment that has come counts, even if it is noticed late.
+        // Check `other` first, so that a trigger that has fired counts even if it is noticed late.
         biased;
         () = other => true,
         _ = orders.wait_for(|given| *given >= order) => false,

@@ -1,21 +1,22 @@
-//! Which service an Ingress leads a request to, by its host name and its path.
+//! Determines the Service to which an Ingress routes a request, by host and path.
 
 use serde_json::Value;
 
-/// A service behind an Ingress.
+/// A Service behind an Ingress.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backend {
-    /// The service's name.
+    /// The Service's name.
     pub service: String,
-    /// The name or the number of its port.
+    /// The name or number of the Service port.
     pub port: String,
 }
 
-/// How well a rule fits a request; the better one is greater. Kubernetes: an exact host comes before a wildcard, the
-/// longest path first, and an exact path before a prefix.
+/// The precedence of a matching rule. A greater value wins. As in Kubernetes, an exact host beats a wildcard, a longer
+/// path beats a shorter one, and an exact path beats a prefix.
 type Fit = (u8, usize, bool);
 
-/// Returns the service for a request, by the specs of all Ingresses: by their rules, or else by a default.
+/// Returns the backend for a request from the `specs` of all Ingresses: the best matching rule, or else a default
+/// backend.
 pub fn backend(specs: &[&Value], host: &str, path: &str) -> Option<Backend> {
     let host = host.split(':').next().unwrap_or_default().to_ascii_lowercase();
     let path = path.split('?').next().unwrap_or_default();
@@ -44,7 +45,7 @@ fn named(backend: &Value) -> Option<Backend> {
     Some(Backend { service, port: name.or_else(|| Some(port.get("number")?.to_string()))? })
 }
 
-/// A wildcard stands for one label.
+/// Returns the precedence of a host rule that matches `host`. A wildcard matches exactly one DNS label.
 fn fit_of_host(rule: &str, host: &str) -> Option<u8> {
     match rule.strip_prefix("*.") {
         _ if rule.is_empty() => Some(0),
@@ -56,8 +57,8 @@ fn fit_of_host(rule: &str, host: &str) -> Option<u8> {
     }
 }
 
-/// Returns the length of a rule's path, and whether it is exact. A prefix is one of whole elements: `/a` fits `/a/b`, but
-/// not `/ab`.
+/// Returns the length of a matching path rule and whether it is exact. A prefix matches whole path elements: `/a`
+/// matches `/a/b` but not `/ab`.
 fn fit_of_path(entry: &Value, path: &str) -> Option<(usize, bool)> {
     let rule = entry.get("path").and_then(Value::as_str).unwrap_or("/");
     if entry.get("pathType").and_then(Value::as_str) == Some("Exact") {

@@ -1,4 +1,4 @@
-//! Records the leaders by polling, because no store revision shows a Raft leader.
+//! Records the leaders over time. This needs polling, because the Raft leader is not visible in the store.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,36 +12,35 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::state::Stage;
 
-/// The polling interval.
 const LOOK: Duration = Duration::from_millis(25);
-/// The timeout of a query; a member that does not answer in time does not lead.
+/// The timeout of a query. A member that does not respond in time is not counted as the leader.
 const ASK: Duration = Duration::from_millis(500);
 
-/// The running observer.
+/// The background task that records the leaders.
 pub struct Lanes {
     stop: DropGuard,
     looking: JoinHandle<Looked>,
 }
 
-/// The leaders over time, and revisions of the leading apiserver with their times.
+/// The leaders over time, and timed samples of the leading apiserver's revision.
 type Looked = (Vec<Lane>, Vec<Sighting>);
 
-/// Starts to observe.
+/// Starts recording.
 pub fn watch(stage: Arc<Stage>) -> Lanes {
     let stop = CancellationToken::new();
     Lanes { looking: tokio::spawn(look(stage, stop.clone())), stop: stop.drop_guard() }
 }
 
 impl Lanes {
-    /// Stops observing and returns the results.
+    /// Stops recording and returns the results.
     pub async fn end(self) -> Looked {
         drop(self.stop);
-        // It can only fail by a panic in the task, and the task has none.
+        // Joining fails only if the task panicked.
         self.looking.await.unwrap_or_default()
     }
 }
 
-/// Observes each office on its own: a query about one must not delay the other.
+/// Polls the Raft leader and the controller leader concurrently, so that one slow query does not delay the other.
 async fn look(stage: Arc<Stage>, stopping: CancellationToken) -> Looked {
     let client = stage.client.with_deadline(ASK);
     let elected_now = Mutex::<String>::default();
@@ -63,7 +62,7 @@ async fn look(stage: Arc<Stage>, stopping: CancellationToken) -> Looked {
     let elected = async {
         let mut lanes = Vec::new();
         while goes_on(&stopping).await {
-            // Without a quorum this is unknown: the last elected leader still leads.
+            // Without a quorum the query fails, and the last elected leader still counts as the leader.
             if let Ok((member, transitions)) = leaders::elected(&client).await {
                 *locked(&elected_now) = member.to_string();
                 let epoch = u64::try_from(transitions).unwrap_or(0);
@@ -81,7 +80,7 @@ fn locked(text: &Mutex<String>) -> MutexGuard<'_, String> {
     text.lock()
 }
 
-/// Waits for the next look; false when the run is over.
+/// Waits for the next poll. Returns `false` when the run is over.
 async fn goes_on(stopping: &CancellationToken) -> bool {
     tokio::select! {
         () = tokio::time::sleep(LOOK) => true,

@@ -1,4 +1,5 @@
-//! Which pod lost a request, and what its program wrote, as the nodes have noted it.
+//! Reads the files in which nodes record failed connections and program output. They show which pod failed a request
+//! and what the pod logged.
 
 use std::collections::HashMap;
 use std::net::{IpAddr, SocketAddr};
@@ -10,41 +11,41 @@ use squall_checkers::traffic::Request;
 use squall_cluster::LOSSES;
 use squall_referee::evidence::FailedRequest;
 
-/// So many lines of a program stand beside a request that it has lost, the last of them from so long afterwards.
+/// A failed request is shown with this many log lines, written up to [`LOG_WINDOW_AFTER_FAILURE`] after the failure.
 const QUOTED: usize = 4;
 const AFTERWARDS: Duration = Duration::from_millis(50);
 
-/// A connection that a pod did not answer, as a node notes it.
+/// A connection to which a pod did not respond, as recorded by a node.
 #[derive(Deserialize)]
 struct Note {
-    /// Microseconds since 1970.
+    /// Microseconds since the Unix epoch.
     at: u64,
     client: SocketAddr,
     pod: SocketAddr,
 }
 
-/// The connections that pods did not answer, by the client's address. A client may have the same one again.
+/// The connections to which pods did not respond, by client address. A client address may be reused.
 #[derive(Default)]
 pub struct Losses {
     by_client: HashMap<SocketAddr, Vec<(u64, IpAddr)>>,
-    /// The same moment on both clocks.
+    /// The same instant on the monotonic clock and on the wall clock.
     now: Option<(Instant, SystemTime)>,
 }
 
 impl Losses {
-    /// Reads the notes of a cluster; none if there is no file.
+    /// Reads the failed connections of a cluster. A missing file counts as empty.
     pub fn read(path: &Path) -> Self {
         let text = std::fs::read_to_string(path).unwrap_or_default();
         let mut by_client: HashMap<SocketAddr, Vec<(u64, IpAddr)>> = HashMap::new();
-        // The last line of a node that was killed may be cut off.
+        // The last line may be truncated if a node was killed.
         for note in text.lines().filter_map(|line| serde_json::from_str::<Note>(line).ok()) {
             by_client.entry(note.client).or_default().push((note.at, note.pod.ip()));
         }
         Self { by_client, now: Some((Instant::now(), SystemTime::now())) }
     }
 
-    /// Returns the address of the pod that did not answer a request. Without a node between them, it is the one that the client
-    /// was connected to.
+    /// Returns the IP of the pod that did not respond to `request`. If no node proxied the connection, this is the IP
+    /// that the client connected to.
     pub fn pod(&self, request: &Request) -> Option<IpAddr> {
         let (client, to) = request.connection?;
         let Some(notes) = self.by_client.get(&client) else { return Some(to.ip()) };
@@ -55,7 +56,7 @@ impl Losses {
     }
 }
 
-/// The lines of a real program in a pod, with its signals and its ends.
+/// The log of a real program in a pod, including its signals and exits.
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct ProgramLog {
@@ -63,23 +64,23 @@ pub struct ProgramLog {
     pub pod: String,
     /// The name of the container.
     pub container: String,
-    /// The address of the pod.
+    /// The pod's IP address.
     pub address: IpAddr,
     /// The lines, oldest first.
     pub lines: Vec<ProgramLine>,
 }
 
-/// A line of a real program.
+/// One log line of a real program.
 #[derive(Debug, Clone, Serialize)]
 pub struct ProgramLine {
-    /// When it was written, since the start of the recording.
+    /// When the line was written, relative to the start of the recording.
     #[serde(with = "squall_api::duration")]
     pub at: Duration,
-    /// Its text.
+    /// The text of the line.
     pub text: String,
 }
 
-/// Such a line, as a node notes it.
+/// A log line as recorded by a node.
 #[derive(Deserialize)]
 struct Quote {
     at: u64,
@@ -90,7 +91,8 @@ struct Quote {
 }
 
 impl ProgramLog {
-    /// Reads the logs of a cluster whose recording has lasted so long, in the order of their first lines.
+    /// Reads the program logs of a cluster, ordered by their first lines. `elapsed` is the time since the recording
+    /// started.
     pub(super) fn read(cluster: &Path, played: Duration) -> Vec<Self> {
         let start = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().saturating_sub(played);
         let text = std::fs::read_to_string(cluster.join(LOSSES).with_file_name("programs.jsonl")).unwrap_or_default();
@@ -107,14 +109,14 @@ impl ProgramLog {
         logs
     }
 
-    /// Returns the last lines of the programs in the pod that lost a request, until just after that.
+    /// Returns the last log lines of the pod that failed a request, up to just after the failure.
     #[must_use]
     pub fn until(logs: &[Self], failure: &FailedRequest) -> Vec<String> {
         let (end, mut lines) = (failure.at + failure.took + AFTERWARDS, Vec::new());
         let of_pod = logs.iter().filter(|log| Some(log.address) == failure.pod_ip);
         for log in of_pod {
             let mut written: Vec<_> = log.lines.iter().take_while(|line| line.at <= end).collect();
-            // A pod that listens late has written nothing yet.
+            // A pod that starts listening late has not logged anything yet, so show its first line.
             written.extend(log.lines.first().filter(|_| written.is_empty()));
             let last = written.iter().skip(written.len().saturating_sub(QUOTED));
             lines.extend(last.map(|line| format!("{:.2} s {}: {}", line.at.as_secs_f64(), log.pod, line.text)));

@@ -1,11 +1,13 @@
-//! Runs a scenario: starts a cluster with links and its observers, and runs the arms side by side.
+//! Runs a scenario: starts a cluster with its observers, and runs the arms in parallel.
 //!
-//! `play` is a run from beginning to end, `state` the state that its arms share and meet at, `arm` runs the steps of one (with the
-//! conditions of `shared` and the drains of `drain`), `faults` runs each fault from its moment to its end. `destination` finds
-//! where a load goes, if need be by an `ingress`. `lanes` records the leaders, `processor` whether processes got their turns,
-//! `losses` knows which pods lost requests, `view` shows the run while it goes on, `blocked` recognizes a rollout that cannot
-//! finish, `reasons` asks why a condition does not hold, `aftermath` inspects the final state,
-//! `record` is the result.
+//! - `run` drives a run from start to finish. `state` holds the state and the barriers that all arms share.
+//! - `arm` runs the steps of one arm, using `arm_state` for conditions, `drain` for drains, and `faults` for faults.
+//! - `destination` finds the target of a load, through an `ingress` if necessary.
+//! - `lanes` records the leaders, `cpu` measures CPU contention, and `losses` finds the pods that failed requests.
+//! - `view` provides live snapshots of the run.
+//! - `blocked` detects a rollout that cannot finish, and `diagnosis` explains why a condition does not hold.
+//! - `zombies` checks for removed pods that still serve.
+//! - `record` is the result.
 
 mod aftermath;
 mod arm;

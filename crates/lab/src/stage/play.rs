@@ -1,4 +1,4 @@
-//! A run from beginning to end: cluster, observers, arms, verdict.
+//! Drives a run from start to finish: starts the cluster and the observers, runs the arms, and reaches a verdict.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
@@ -28,28 +28,28 @@ use super::state::{Audience, Stage};
 use super::{aftermath, lanes, processor};
 use crate::scenario::{Arm, Scenario};
 
-/// The divisor of `fast` timing.
+/// The factor by which `fast` timing shortens durations.
 const FAST: u32 = 10;
 
-/// How to run a scenario.
+/// The options of a scenario run.
 #[derive(Debug, Clone)]
 pub struct RunOptions {
-    /// The set of timing constants.
+    /// The timing profile.
     pub timing: TimingProfile,
-    /// The protection to leave out.
+    /// The mutant to enable.
     pub mutant: Option<String>,
-    /// The folder for the cluster and the scenario's files.
+    /// The directory for the cluster and the scenario's files.
     pub folder: PathBuf,
-    /// Ends the arms when it is cancelled, as if their steps were done.
+    /// When cancelled, ends the arms as if their steps had finished.
     pub enough: CancellationToken,
-    /// How the real programs of pods run.
+    /// How pods run real programs.
     pub process_images: ProcessImages,
-    /// The directory in which their relative paths begin; `None` for the working directory.
+    /// The base directory for relative paths of real programs, or `None` for the working directory.
     pub program_directory: Option<PathBuf>,
 }
 
 impl RunOptions {
-    /// Runs a scenario to the end of its steps, in a folder.
+    /// Returns the options for running a scenario to completion in `dir`.
     #[must_use]
     pub fn to_the_end(timing: TimingProfile, mutant: Option<String>, folder: PathBuf) -> Self {
         Self {
@@ -63,10 +63,10 @@ impl RunOptions {
     }
 }
 
-/// Runs a scenario on its own cluster and judges it. An error means that the scenario could not be run; the record says
-/// whether it passed.
+/// Runs a scenario on its own cluster and judges the run. An error means that the scenario could not be run; the record
+/// says whether it passed.
 ///
-/// The future is boxed, so that it is compiled here and not again in each crate that awaits it.
+/// The future is boxed so that it is compiled here, and not again in each crate that awaits it.
 pub fn play<'a>(
     scenario: &'a Scenario,
     options: &'a RunOptions,
@@ -130,7 +130,7 @@ struct Observed {
     zombies: Vec<String>,
 }
 
-/// Runs the arms and the checkers, and observes them and what they leave.
+/// Runs the arms and the checkers, and collects the observations and the final state.
 async fn observe(
     scenario: &Scenario,
     options: &RunOptions,
@@ -169,20 +169,21 @@ async fn observe(
         lanes,
         processor,
         agreed,
-        // A lost write is a violation of those that were checked. This is a check that did not come to its end.
+        // An error here means that the check did not finish. A lost write is reported as a violation in `Checked`
+        // instead.
         checked: checked.map_err(|error| Problem::late(format!("{error:#}"), PATIENCE)),
         recorded: recorded.map_err(|error| format!("{error:#}")),
         zombies,
     })
 }
 
-/// Waits until all apiservers have the same state, and returns its revision and its hash.
+/// Waits until all apiservers have the same state, and returns its revision and hash.
 async fn agreed(client: &Client, limit: Duration) -> Result<(u64, u64), Problem> {
     let error = match within(limit, wait_for("all members to agree", || agreement::agreed(client))).await {
         Ok(members) => return Ok(members.first().map_or((0, 0), |member| (member.revision, member.state_hash))),
         Err(error) => format!("{error:#}"),
     };
-    // A member that is behind may be slow. Two states at one revision are wrong for ever.
+    // A member that is behind may just be slow, but different states at the same revision are always a bug.
     match agreement::compare(client).await {
         Ok(Comparison::Different { .. }) => Err(Problem::real(error)),
         Ok(Comparison::Same { .. }) | Err(_) => Err(Problem::late(error, limit)),
@@ -194,13 +195,13 @@ async fn start_cluster(scenario: &Scenario, run: &RunOptions) -> anyhow::Result<
     let shape = &scenario.cluster;
     ensure!(
         !shape.links || scenario.arms.len() <= CLIENTS,
-        "a scenario with links has at most {CLIENTS} arms: each has a client of its own"
+        "a scenario with links can have at most {CLIENTS} arms, because each arm needs its own client"
     );
     let options = Options {
         apiservers: shape.apiservers,
         controller_managers: shape.controller_managers,
         nodes: shape.nodes,
-        // Its faults need processes to break.
+        // Faults need a separate process for each node.
         crowd: false,
         timing: run.timing,
         images: scenario.catalogue(&run.folder)?,
@@ -240,7 +241,8 @@ async fn run_arms(
         }
     };
     let ended = within(scenario.limit, all).await;
-    // Heal every fault, whatever the result of the steps. A fault with its own end gets there, unless time is up.
+    // Heal every fault, whatever the result of the steps. A fault with a fixed duration runs to its end unless the run
+    // timed out.
     let order = if ended.is_err() { Order::Heal } else { Order::Over };
     arms.iter().for_each(|arm| arm.order(order));
     join_all(arms.iter_mut().map(ArmStage::healed)).await.into_iter().collect::<anyhow::Result<()>>()?;
@@ -270,7 +272,8 @@ async fn create_namespaces(client: &Client, arms: &[Arm]) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Waits until objects without an owner are collected and each node has its pods; the referee reports what is left.
+/// Waits until orphaned objects are garbage collected and each node has its DaemonSet pods. The referee reports
+/// anything that remains.
 async fn tidied(witness: &Witness, limit: Duration) {
     let mut news = witness.news();
     let is_tidy = |world: &World| owners::orphans(world).is_empty() && daemon_nodes::missing(world).is_empty();

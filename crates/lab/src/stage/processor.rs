@@ -1,4 +1,4 @@
-//! Measures whether the lab's own clients and processes get a processor when they are ready to run.
+//! Measures CPU contention: whether the lab's clients and processes get a CPU when they are runnable.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,29 +12,29 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 
 use super::state::Stage;
 
-/// The time between two looks.
+/// The sampling interval.
 const LOOK: Duration = Duration::from_secs(1);
 
-/// The running measurement.
+/// The background task that measures CPU contention.
 pub struct Meter {
     stop: DropGuard,
     measuring: JoinHandle<Vec<ProcessorTime>>,
 }
 
-/// Each thread, and how long it has run and waited so far.
+/// The total run time and wait time of each thread, by thread ID.
 type Threads = BTreeMap<i32, (Duration, Duration)>;
 
-/// Starts to measure.
+/// Starts measuring.
 pub fn measure(stage: Arc<Stage>) -> Meter {
     let stop = CancellationToken::new();
     Meter { measuring: tokio::spawn(times(stage, stop.clone())), stop: stop.drop_guard() }
 }
 
 impl Meter {
-    /// Stops, and returns the time of each look, in order.
+    /// Stops measuring and returns the samples in order.
     pub async fn end(self) -> Vec<ProcessorTime> {
         drop(self.stop);
-        // It can only fail by a panic in the task, and the task has none.
+        // Joining fails only if the task panicked.
         self.measuring.await.unwrap_or_default()
     }
 }
@@ -47,7 +47,7 @@ async fn times(stage: Arc<Stage>, stopping: CancellationToken) -> Vec<ProcessorT
     while stopping.run_until_cancelled(tokio::time::sleep(LOOK)).await.is_some() {
         let (to, now, idle_now) = (stage.now(), threads(&stage).await, idle());
         let (ran, waited) = since(&before, &now);
-        // Nobody has taken from the lab the time in which a processor had nothing to do.
+        // Idle CPU time was not taken from the lab by other processes, so exclude it.
         let unused = idle_now.zip(idle_before).map_or(Duration::ZERO, |(now, before)| now.saturating_sub(before));
         let available = to.saturating_sub(from).saturating_mul(processors).saturating_sub(unused).max(ran);
         times.push(ProcessorTime { from, to, ran, waited, available });
@@ -56,17 +56,17 @@ async fn times(stage: Arc<Stage>, stopping: CancellationToken) -> Vec<ProcessorT
     times
 }
 
-/// Returns for how long the processors have had nothing to do, by the kernel's statistics. `None` if the lab may not use
-/// them all: the others say nothing about its own.
+/// Returns the total idle time of the CPUs from the contents of `/proc/stat`. Returns `None` if the lab cannot use all
+/// CPUs, because the idle time of the others is irrelevant.
 fn idle(statistics: &str, processors: u32) -> Option<Duration> {
     let mut lines = statistics.lines().filter(|line| line.starts_with("cpu"));
-    // The sum comes first, in hundredths of a second: idle, and waiting for a disk, are its fourth and fifth.
+    // The first line has the totals, in hundredths of a second. The fourth and fifth values are idle and iowait.
     let times = lines.next()?.split_whitespace().skip(4).take(2);
     let hundredths: u64 = times.map(|time| time.parse::<u64>().ok()).sum::<Option<_>>()?;
     (u32::try_from(lines.count()) == Ok(processors)).then(|| Duration::from_millis(hundredths.saturating_mul(10)))
 }
 
-/// The threads of this process, which has the clients, and of every member.
+/// Returns the threads of every member and of this process, which runs the clients.
 async fn threads(stage: &Stage) -> Threads {
     let cluster = stage.cluster.lock().await;
     let members = cluster.members().into_iter().filter_map(|member| cluster.state(member).1);
@@ -75,7 +75,7 @@ async fn threads(stage: &Stage) -> Threads {
     threads.map(|time| (time.thread, (time.ran, time.waited))).collect()
 }
 
-/// Sums up how long threads ran and waited between two looks. Those that have ended meanwhile are missing.
+/// Returns how long threads ran and waited between two samples. Threads that exited in between are not counted.
 fn since(before: &Threads, now: &Threads) -> (Duration, Duration) {
     now.iter().fold((Duration::ZERO, Duration::ZERO), |(ran, waited), (thread, (has_run, has_waited))| {
         let (had_run, had_waited) = before.get(thread).copied().unwrap_or_default();

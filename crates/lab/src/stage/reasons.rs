@@ -1,4 +1,4 @@
-//! Why a condition does not hold, as `squall why` knows it at that moment.
+//! Explains why a condition does not hold, using the diagnosis of `squall why`.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use squall_client::ResourceRef;
 use super::shared::Shared;
 use crate::scenario::Condition;
 
-/// The timeout for an answer of the control plane, which may be broken.
+/// The timeout for a request to the control plane, which may be unavailable.
 const ASK: Duration = Duration::from_secs(5);
-/// Maximum number of pods that are explained.
+/// The maximum number of pods to explain.
 const PODS: usize = 3;
 
-/// Returns a sentence for each object that a condition is about: first the workload, then the pods that are not ready.
+/// Returns an explanation for each object that a condition refers to: first the workload, then the unready pods.
 pub async fn reasons(shared: &Shared, condition: &Condition) -> Vec<String> {
     let mut subjects = condition.subjects();
     let unready = shared.stage.witness.look(|world| {
@@ -36,7 +36,7 @@ pub async fn reasons(shared: &Shared, condition: &Condition) -> Vec<String> {
     reasons
 }
 
-/// Returns the sentence for an object, or `None` for a kind that `why` does not know.
+/// Returns the explanation for an object, or `None` for a kind that `squall why` does not support.
 async fn explain(shared: &Shared, kind: Kind, name: &str) -> Result<Option<String>, squall_client::Error> {
     let client = shared.stage.client.with_deadline(ASK);
     let object = Object::from_any(&client.get(&ResourceRef::object(kind, &shared.namespace, name), "").await?)?;

@@ -1,4 +1,4 @@
-//! The result of a scenario: the data for all reports.
+//! The result of a scenario run, from which all reports are built.
 
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
@@ -26,20 +26,20 @@ pub struct Record {
     pub version: String,
     /// The timing profile.
     pub timing: String,
-    /// The protection that was left out.
+    /// The mutant that was enabled.
     pub mutant: Option<String>,
     /// The time from the first process to a ready cluster, in seconds.
     pub ready_seconds: f64,
     /// The time from the first process to the verdict, in seconds.
     pub seconds: f64,
-    /// The recorded part of that time.
+    /// The duration of the recording.
     #[serde(with = "squall_api::duration")]
     pub played: Duration,
     /// The outcome with its reasons.
     pub verdict: Verdict,
     /// The results of each arm.
     pub arms: Vec<ArmRecord>,
-    /// Every fault, by its start.
+    /// Every fault, ordered by start time.
     pub faults: Vec<FaultRecord>,
     /// The leaders over time.
     pub lanes: Vec<Lane>,
@@ -48,7 +48,7 @@ pub struct Record {
     /// The logs of real programs.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub logs: Vec<ProgramLog>,
-    /// The journal of an apiserver, if the cluster's folder was kept.
+    /// The path of an apiserver's journal, if the cluster directory was kept.
     pub journal: Option<PathBuf>,
     /// Every recorded change of the store.
     #[serde(skip)]
@@ -59,29 +59,30 @@ pub struct Record {
 #[derive(Debug, Clone, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Note {
-    /// When it happened, since the start of the recording.
+    /// When the event happened, relative to the start of the recording.
     #[serde(with = "squall_api::duration")]
     pub at: Duration,
-    /// The arm in which it happened.
+    /// The arm in which the event happened.
     pub arm: String,
     /// A description for the user.
     pub text: String,
-    /// What happened, for programs.
+    /// The kind of event, for code that reacts to it.
     #[serde(skip)]
     pub kind: NoteKind,
 }
 
-/// The events that programs react to.
+/// The kinds of events that code reacts to.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum NoteKind {
-    /// The service of the arm responds, and its load has started.
+    /// The arm's Service responds, and its load has started.
     LoadStarted,
     /// Anything else.
     #[default]
     Other,
 }
 
-/// Summarizes the requests of a load; times count from `start`. The causes of failures are not known yet.
+/// Summarizes the requests of a load, with times relative to `start`. The verdict later fills in the causes of
+/// failures.
 #[must_use]
 pub fn requests_of(tally: Tally, all: Vec<Request>, start: Instant, losses: &Losses) -> Requests {
     let answered = all.iter().filter(|request| request.answer.is_ok());

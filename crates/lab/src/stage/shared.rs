@@ -1,4 +1,4 @@
-//! The state of an arm that outlives a single step, and its conditions.
+//! The state that an arm shares with its fault tasks, and the evaluation of the arm's conditions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,56 +13,56 @@ use crate::faults::{Commands, Scene};
 use crate::objects::Objects;
 use crate::scenario::{Condition, Prospect, Seen};
 
-/// How often to check conditions that no event announces.
+/// How often to poll conditions whose changes produce no event.
 pub const LOOK: Duration = Duration::from_millis(20);
-/// How far the recorded state may lag behind the last change of a user.
+/// How far the recorded state may lag behind a user's last change.
 pub const LAG: Duration = Duration::from_secs(3);
 
-/// Something that did not happen within a time.
+/// The error for something that did not happen within a time limit.
 #[derive(Debug, thiserror::Error)]
 #[error("{text}")]
 pub struct OutOfTime {
-    /// Its description.
+    /// The error message.
     pub text: String,
-    /// The time.
+    /// The time limit.
     pub limit: Duration,
 }
 
-/// A command that failed, though its arm accepts any end of it.
+/// The error for a command that failed in a step that accepts any exit code.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Tolerated(pub String);
 
-/// Whether anybody may still change objects while a condition is waited for.
+/// Whether users may still change objects while a condition is awaited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Users {
-    /// Steps or programs may.
+    /// Steps or programs may still change objects.
     Act,
-    /// Only the cluster itself.
+    /// Only the cluster itself changes objects.
     AreDone,
 }
 
-/// A condition that did not come to hold.
+/// A condition that did not become true.
 pub struct Unmet {
     /// The actual state.
     pub seen: String,
-    /// Why it was not waited for any longer; `Open` if the time was over.
+    /// Why the wait ended. [`Prospect::Open`] means that it timed out.
     pub prospect: Prospect,
 }
 
-/// The state that outlives a single step.
+/// The state that an arm shares with its fault tasks.
 pub struct Shared {
     pub stage: Arc<Stage>,
     /// The arm's name.
     pub name: String,
-    /// The namespace of its objects.
+    /// The namespace of the arm's objects.
     pub namespace: String,
     pub commands: Commands,
-    /// The number of the arm's own client, for its links.
+    /// The client slot of the arm, which identifies its links.
     pub slot: usize,
-    /// The faults that have ended.
+    /// The names of the faults that have ended.
     pub healed: watch::Sender<BTreeSet<String>>,
-    /// The commands whose end the arm waits for.
+    /// The commands that the arm waits for to exit.
     pub ending: BTreeSet<String>,
 }
 
@@ -71,7 +71,7 @@ impl Shared {
         self.stage.note(&self.name, NoteKind::Other, text);
     }
 
-    /// Returns the targets for the arm's faults.
+    /// Returns the context for injecting the arm's faults.
     pub fn scene(&self) -> Scene<'_> {
         let (cluster, client) = (&self.stage.cluster, &self.stage.client);
         Scene { cluster, client, commands: &self.commands, slot: self.slot }
@@ -90,7 +90,7 @@ impl Shared {
         drop(self.healed.subscribe().wait_for(|healed| healed.contains(fault)).await);
     }
 
-    /// Waits until a program of the arm has failed, and returns how.
+    /// Waits until one of the arm's programs has failed, and describes the failure.
     pub async fn failed_program(&self) -> String {
         loop {
             if let Some(failure) = self.commands.failure(&self.ending) {
@@ -100,7 +100,7 @@ impl Shared {
         }
     }
 
-    /// Checks a condition now.
+    /// Checks a condition against the current state.
     pub fn check(&self, condition: &Condition) -> Result<(), Unmet> {
         let Tally { by_version: answers, failed, .. } = self.stage.tally(&self.name);
         let (commands, gone) = (self.commands.states(), self.commands.gone());
@@ -116,7 +116,7 @@ impl Shared {
         })
     }
 
-    /// Waits until a condition holds, as long as it can.
+    /// Waits until a condition holds. Gives up after `limit`, or as soon as the condition can no longer become true.
     pub async fn until(&self, condition: &Condition, limit: Duration, users: Users) -> Result<(), Unmet> {
         let (start, mut news) = (Instant::now(), self.stage.witness.news());
         let mut stuck_since = None;
@@ -142,13 +142,13 @@ impl Shared {
         }
     }
 
-    /// Checks that a condition keeps holding; the error says when it stopped.
+    /// Checks that a condition keeps holding for `time`. The error says when it became false.
     pub async fn stays(&self, condition: &Condition, time: Duration) -> Result<(), String> {
         let (start, mut news) = (Instant::now(), self.stage.witness.news());
         while start.elapsed() < time {
             news.borrow_and_update();
             self.check(condition).map_err(|unmet| {
-                format!("it held at first, but not after {:.1} s: {}", start.elapsed().as_secs_f64(), unmet.seen)
+                format!("held at first, but became false after {:.1} s: {}", start.elapsed().as_secs_f64(), unmet.seen)
             })?;
             tokio::select! {
                 _ = news.changed() => {}

@@ -19,37 +19,37 @@ use super::view::{View, by_version};
 use crate::objects::Objects;
 use crate::scenario::{Arm, Condition, Scenario, Step};
 
-/// The receivers of what happens during a run.
+/// Callbacks that receive the progress of a run.
 pub struct Audience {
     /// Receives each note.
     pub note: Box<dyn Fn(&Note) + Send + Sync>,
-    /// Receives a view of the run several times a second.
+    /// Receives a snapshot of the run several times per second.
     pub view: Option<Box<dyn Fn(View) + Send + Sync>>,
 }
 
 impl Audience {
-    /// An audience for notes.
+    /// Creates an observer that only receives notes.
     pub fn of_notes(note: impl Fn(&Note) + Send + Sync + 'static) -> Self {
         Self { note: Box::new(note), view: None }
     }
 }
 
-/// The state that all arms share.
+/// The state that all arms of a run share.
 pub struct Stage {
     pub cluster: AsyncMutex<Cluster>,
     /// A client that no fault affects.
     pub client: Client,
     pub witness: Witness,
-    /// The objects of every kind, if a condition asks for them.
+    /// The objects of every kind, if a condition needs them.
     pub objects: Option<Objects>,
     pub start: Instant,
-    /// The folder of the files that commands use.
+    /// The directory that contains the files used by commands.
     pub folder: PathBuf,
-    /// Where the arms wait for each other.
+    /// The barriers at which arms wait for each other.
     pub meetings: Meetings,
-    /// Number of clients whose links are taken.
+    /// The number of client slots in use.
     clients: AtomicUsize,
-    /// The writes of the checkers that were acknowledged.
+    /// The number of acknowledged writes by the checkers.
     acknowledged: Arc<AtomicU64>,
     /// The load of each arm.
     loads: Mutex<BTreeMap<String, Traffic>>,
@@ -63,7 +63,7 @@ fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl Stage {
-    /// A stage with nothing on it.
+    /// Creates the state for a run of `scenario`.
     pub fn new(
         cluster: Cluster,
         client: &Client,
@@ -90,22 +90,22 @@ impl Stage {
         }
     }
 
-    /// Keeps the first clients for the arms.
+    /// Reserves the first client slots for the arms.
     pub fn take_clients(&self, arms: usize) {
         self.clients.store(arms, Ordering::Relaxed);
     }
 
-    /// Takes a client with links of its own for a program; `None` if there is none left.
+    /// Allocates a client slot with its own links for a program. Returns `None` if no slot is left.
     pub fn take_client(&self) -> Option<usize> {
         Some(self.clients.fetch_add(1, Ordering::Relaxed)).filter(|client| *client < CLIENTS)
     }
 
-    /// The time since the start of the recording.
+    /// Returns the time since the start of the recording.
     pub fn now(&self) -> Duration {
         self.start.elapsed()
     }
 
-    /// Records a note and passes it on.
+    /// Records a note and passes it to the observer.
     pub fn note(&self, arm: &str, kind: NoteKind, text: String) {
         let note = Note { at: self.now(), arm: arm.to_owned(), text, kind };
         (self.audience.note)(&note);
@@ -117,7 +117,7 @@ impl Stage {
         locked(&self.faults).push(fault);
     }
 
-    /// Takes all notes and faults, in order.
+    /// Removes and returns all notes and faults, in order.
     pub fn taken(&self) -> (Vec<Note>, Vec<FaultRecord>) {
         let notes = std::mem::take(&mut *locked(&self.notes));
         let mut faults = std::mem::take(&mut *locked(&self.faults));
@@ -125,27 +125,27 @@ impl Stage {
         (notes, faults)
     }
 
-    /// Starts the load of an arm.
+    /// Registers the running load of an arm.
     pub fn start_load(&self, arm: &str, traffic: Traffic) {
         locked(&self.loads).insert(arm.to_owned(), traffic);
     }
 
-    /// Takes the load of an arm, to end it.
+    /// Removes and returns the load of an arm, so that the caller can stop it.
     pub fn take_load(&self, arm: &str) -> Option<Traffic> {
         locked(&self.loads).remove(arm)
     }
 
-    /// The requests of an arm so far; none if it has no load.
+    /// Returns the request counts of an arm so far. They are zero if the arm has no load.
     pub fn tally(&self, arm: &str) -> Tally {
         locked(&self.loads).get(arm).map(Traffic::tally).unwrap_or_default()
     }
 
-    /// The number of writes of the checkers that were acknowledged.
+    /// Returns the number of acknowledged writes by the checkers.
     pub fn acknowledged(&self) -> u64 {
         self.acknowledged.load(Ordering::Relaxed)
     }
 
-    /// Shows the run to an audience that wants to see it.
+    /// Sends a snapshot of the run to the observer, if it has a callback for snapshots.
     pub fn show(&self, raft_leader: &str, elected: &str) {
         let Some(show) = &self.audience.view else { return };
         let mut view = View {
@@ -164,17 +164,17 @@ impl Stage {
     }
 }
 
-/// A place, and an arm that comes to it.
+/// A barrier name and the name of an arm that reaches the barrier.
 type Visit = (String, String);
 
-/// The places at which arms meet, and who has come to them.
+/// Tracks which arms have reached which barriers.
 pub struct Meetings {
     expected: BTreeSet<Visit>,
     come: watch::Sender<BTreeSet<Visit>>,
 }
 
 impl Meetings {
-    /// Expects each arm at the places that its steps name.
+    /// Expects each arm at the barriers that its steps name.
     pub fn of(arms: &[Arm]) -> Self {
         let visits = arms.iter().flat_map(|arm| {
             arm.steps.iter().filter_map(|step| match step {
@@ -185,7 +185,7 @@ impl Meetings {
         Self { expected: visits.collect(), come: watch::Sender::default() }
     }
 
-    /// Waits at a place until every other arm has come to it, or has left.
+    /// Waits at `barrier` until every other expected arm has reached it or has finished.
     pub async fn meet(&self, place: &str, arm: &str) {
         self.come.send_modify(|come| {
             come.insert((place.to_owned(), arm.to_owned()));
@@ -198,7 +198,7 @@ impl Meetings {
         drop(self.come.subscribe().wait_for(are_there).await);
     }
 
-    /// Nobody waits for this arm any more.
+    /// Marks a finished arm as having reached all its barriers.
     pub fn leave(&self, arm: &str) {
         let visits = self.expected.iter().filter(|(_, who)| who == arm);
         self.come.send_modify(|come| come.extend(visits.cloned()));
@@ -215,12 +215,12 @@ mod tests {
     #[tokio::test]
     async fn arms_wait_for_all_that_still_come() {
         let arm = |name: &str, places: &str| format!("- {{name: {name}, steps: [{places}]}}\n");
-        let arms = [arm("a", "{meet: x}, {meet: y}"), arm("b", "{meet: x}, {meet: y}"), arm("c", "{meet: x}")].concat();
+        let arms = [arm("a", "{barrier: x}, {barrier: y}"), arm("b", "{barrier: x}, {barrier: y}"), arm("c", "{barrier: x}")].concat();
         let text = format!("name: n\ntitle: t\nexplain: e\narms:\n{arms}");
         let scenario = Scenario::read(&text, "x.yaml", Path::new(".")).unwrap();
         let meetings = Meetings::of(&scenario.arms);
         assert!(meetings.meet("x", "a").now_or_never().is_none());
-        assert!(meetings.meet("x", "b").now_or_never().is_none(), "c has not come");
+        assert!(meetings.meet("x", "b").now_or_never().is_none(), "c has not reached the barrier");
         meetings.leave("c");
         assert!(meetings.meet("x", "a").now_or_never().is_some());
         assert!(meetings.meet("y", "a").now_or_never().is_none());

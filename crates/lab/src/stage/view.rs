@@ -1,31 +1,31 @@
-//! A live view of a run: pods, leaders and requests at one moment.
+//! A live snapshot of a run: its pods, leaders and requests.
 
 use std::collections::BTreeMap;
 
 use squall_api::kinds::{is_pod_active, is_pod_ready};
 use squall_referee::history::World;
 
-/// The pods of one version.
+/// The pod counts of one version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct VersionPods {
-    /// Pods that are ready to serve.
+    /// The number of ready pods.
     pub ready: usize,
-    /// All pods that are not terminating.
+    /// The number of pods that are not terminating.
     pub all: usize,
 }
 
-/// A moment of a run.
+/// A snapshot of a run.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct View {
-    /// Pods by the version that they run.
+    /// The pod counts, by version.
     pub pods: BTreeMap<String, VersionPods>,
-    /// The apiserver that leads; empty if none does.
+    /// The name of the Raft leader, or an empty string if there is none.
     pub raft_leader: String,
-    /// The controller-manager that leads; empty if none is known.
+    /// The name of the leading controller-manager, or an empty string if it is unknown.
     pub elected: String,
-    /// Answered requests of all arms, by version.
+    /// The number of successful requests of all arms, by version.
     pub requests: BTreeMap<String, usize>,
-    /// Failed requests of all arms.
+    /// The number of failed requests of all arms.
     pub failed: usize,
 }
 

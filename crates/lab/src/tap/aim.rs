@@ -1,4 +1,4 @@
-//! Decides what a fault at the API does to each step of a request. Pure.
+//! Decides what an API fault does at each step of a request. Does no I/O.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,68 +9,69 @@ use squall_process::faults::taps::{Call, Stage, Step, Verdict};
 
 use super::position::{EVENT, Position, is_bookkeeping, is_named, is_write};
 
-/// The status of a revision that is gone, of a conflict, and of a request that took too long.
+/// The HTTP status codes for an expired revision, a conflict and a timeout.
 const GONE: i32 = 410;
 const CONFLICT: i32 = 409;
 const TIMEOUT: i32 = 504;
 
-/// A side of a write.
+/// When a crash happens relative to a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ValueEnum)]
 #[serde(rename_all = "camelCase")]
 pub enum Side {
-    /// The write is not done.
+    /// Before the write is applied
     Before,
-    /// It is done, and its answer has not come.
+    /// After the write is applied, but before the response arrives
     After,
 }
 
-/// What happens to a client.
+/// What a fault does to a client.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deed {
-    /// It is killed at a write.
+    /// The client is killed at a write.
     Crash(Side),
-    /// Its request is done, and the connection breaks.
+    /// The request is applied, but the connection breaks before the response.
     LoseAnswer,
-    /// It gets an error with this status. With 504, its write is done all the same.
+    /// The request fails with this status code. With 504, a write is still applied.
     Answer(i32),
-    /// Its request, or each event of its watch, waits so long.
+    /// The request, or each event of a watch, is delayed by this duration.
     Delay(Duration),
-    /// Its watches show nothing more until the fault is healed.
+    /// Watch events are withheld until the fault is healed.
     Hold,
-    /// Likewise, and then they end with 410: what came meanwhile is never seen.
+    /// Like [`Self::Hold`], but the watches then end with 410, so the withheld events are never delivered.
     Skip,
-    /// Its watches end with 410.
+    /// Watches end with 410.
     Expire,
-    /// Its watches end without a word.
+    /// Watches are closed without an error.
     Close,
-    /// Its watches stay so many revisions behind the store.
+    /// Watches stay this many revisions behind the store.
     Lag(u64),
-    /// Its lists of any revision are so many revisions old.
+    /// Lists that accept any revision are served from this many revisions ago.
     Older(u64),
-    /// They are of this revision, and so are its watches until the fault is healed.
+    /// Lists that accept any revision are served from this revision, and later events are withheld until the fault is
+    /// healed.
     Rewind(u64),
 }
 
-/// Which of a client's requests are meant. What is empty fits all.
+/// Selects which requests of a client a fault affects. An empty field matches every request.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Target {
-    /// As in a role: `create`.
+    /// The RBAC verb, such as `create`.
     pub verb: String,
-    /// `Pod`, or `pods`.
+    /// The kind or its plural, such as `Pod` or `pods`.
     pub kind: String,
     /// The namespace of the object.
     pub namespace: String,
-    /// Its name, or its beginning with `*`.
+    /// The name of the object, or a prefix followed by `*`.
     pub name: String,
-    /// A group that the client is in.
+    /// A group of the client.
     pub group: String,
-    /// The number of a write among those that fit.
+    /// Selects the write with this number among the matching writes.
     pub write: Option<usize>,
-    /// A position among those that fit.
+    /// Selects this position among the matching requests.
     pub request: Option<Position>,
 }
 
-/// What a step waits for.
+/// What a suspended step waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Until {
     Time(Duration),
@@ -79,7 +80,7 @@ pub(super) enum Until {
     Crashed,
 }
 
-/// The decision about a step.
+/// The decision for a step: send a verdict now, or suspend the step.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) enum Decision {
     Rule(Option<Verdict>),
@@ -88,54 +89,54 @@ pub(super) enum Decision {
 
 const PASS: Decision = Decision::Rule(None);
 
-/// A fault in force, and what it has seen.
+/// An active API fault: its action, its target, and the requests that it has counted.
 #[derive(Debug)]
 pub struct Aim {
     deed: Deed,
     target: Target,
-    /// The requests or changes so far that count for the position.
+    /// The number of requests or events that have counted toward the position.
     counted: usize,
-    /// The revisions of the counted events: several watches may show the same.
+    /// The revisions of the counted events. Several watches may deliver the same event.
     events: BTreeSet<u64>,
-    /// The revision of the event at the position, once it has come.
+    /// The revision of the event at the position, once it has occurred.
     since: Option<u64>,
-    /// The requests whose answers are to be broken, each with its apiserver.
+    /// The requests whose responses will be replaced, as apiserver index and request ID.
     chosen: BTreeSet<(usize, u64)>,
     bites: usize,
     first: String,
 }
 
 impl Aim {
-    /// A fault that has not seen anything yet.
+    /// Creates a rule that has not counted any requests.
     #[must_use]
     pub fn new(deed: Deed, target: Target) -> Self {
         let (events, chosen) = Default::default();
         Self { deed, target, counted: 0, events, since: None, chosen, bites: 0, first: String::new() }
     }
 
-    /// How often it took effect, and the first time in words.
+    /// Returns how often the fault took effect, and a description of the first time.
     #[must_use]
     pub fn bites(&self) -> (usize, &str) {
         (self.bites, &self.first)
     }
 
-    /// Whether it goes by the revision of the store.
+    /// Returns whether the rule depends on the current revision of the store.
     #[must_use]
     pub const fn needs_revision(&self) -> bool {
         matches!(self.deed, Deed::Lag(_) | Deed::Older(_))
     }
 
-    /// Whether watches that are open have to ask.
+    /// Returns whether the rule ends open watches, which must then be prompted to ask for a verdict.
     pub(super) const fn ends_watches(&self) -> bool {
         matches!(self.deed, Deed::Expire | Deed::Close) && self.target.request.is_none()
     }
 
-    /// The verdict on what still waits when it is healed.
+    /// Returns the verdict for the steps that are still suspended when the fault is healed.
     pub(super) fn at_last(&self) -> Option<Verdict> {
         (self.deed == Deed::Skip).then_some(Verdict::Answer(GONE))
     }
 
-    /// Decides about a step at an apiserver. `revision` is that of the store.
+    /// Decides a step at apiserver `member`. `revision` is the current revision of the store.
     pub(super) fn decide(&mut self, member: usize, step: &Step, revision: u64) -> Decision {
         let (Some(call), Some(position)) = (&step.call, Position::of(step)) else { return PASS };
         let decision = match step.stage() {
@@ -149,7 +150,7 @@ impl Aim {
         if decision != PASS {
             self.bites = self.bites.saturating_add(1);
             if self.first.is_empty() {
-                self.first = format!("{position} of {}", call.user);
+                self.first = format!("{position} by {}", call.user);
             }
         }
         decision
@@ -170,7 +171,7 @@ impl Aim {
             && (group.is_empty() || call.groups.contains(group))
     }
 
-    /// Counts a request or an event, and returns whether it is at the position.
+    /// Counts a request or an event, and returns whether it is at the target position.
     fn is_at_position(&mut self, position: &Position, is_write: bool) -> bool {
         let (counts, number) = match (&self.target.request, self.target.write) {
             (Some(request), _) => (request.counts(position), request.number),
@@ -209,7 +210,7 @@ impl Aim {
         match self.deed {
             Deed::Crash(_) if self.bites > 0 => PASS,
             Deed::Crash(_) => Decision::Wait(Until::Crashed),
-            // A refusal comes in time.
+            // A rejected write keeps its real response.
             Deed::Answer(_) if step.code >= 400 => PASS,
             Deed::Answer(code) => Decision::Rule(Some(Verdict::Answer(code))),
             _ => Decision::Rule(Some(Verdict::Lose(true))),
@@ -234,7 +235,7 @@ impl Aim {
         }
         match self.deed {
             Deed::Hold | Deed::Skip => Decision::Wait(Until::Healed),
-            // Only a watch that goes on from an older list shows what has happened before.
+            // Withhold events only after a stale list was served, because only then does a watch replay the past.
             Deed::Rewind(_) if self.bites > 0 => Decision::Wait(Until::Healed),
             Deed::Delay(time) if self.target.verb == "watch" || self.since.is_some() => {
                 Decision::Wait(Until::Time(time))
@@ -252,7 +253,8 @@ impl Aim {
     }
 }
 
-/// Kubernetes: only a write that names the version that it expects is refused because the object has changed.
+/// Returns whether a request can fail with a conflict. In Kubernetes, only a write that specifies a `resourceVersion`
+/// can.
 pub(crate) fn may_conflict(call: &Call) -> bool {
     let names_version = String::from_utf8_lossy(&call.body).contains("\"resourceVersion\"");
     matches!(call.verb.as_str(), "update" | "patch") && names_version
@@ -264,7 +266,7 @@ mod tests {
 
     use super::*;
 
-    /// The steps of a client: each a stage, a verb, a kind, a name, and the revision of its object.
+    /// The steps of a client, as stage, verb, kind, name and object revision.
     const STEPS: [(Stage, &str, &str, &str, u64); 12] = [
         (Stage::Asked, "list", "Pod", "", 0),
         (Stage::Asked, "update", "Lease", "lock", 0),
@@ -280,7 +282,7 @@ mod tests {
         (Stage::Open, "watch", "Pod", "", 0),
     ];
 
-    /// Returns the numbers of the steps that do not simply pass.
+    /// Returns the indexes of the steps that the fault affects.
     fn hit(deed: Deed, target: Target) -> Vec<usize> {
         let mut aim = Aim::new(deed, target);
         let decisions = STEPS.iter().enumerate().filter(|(_, (stage, verb, kind, name, revision))| {

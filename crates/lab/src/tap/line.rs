@@ -1,4 +1,4 @@
-//! The line to the taps of all apiservers: it takes their steps to an aim, and the rulings back.
+//! Connects to the taps of all apiservers, passes their steps to the active [`FaultRule`], and sends the verdicts back.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -15,32 +15,32 @@ use tokio_util::sync::CancellationToken;
 
 use super::aim::{Aim, Decision, Until};
 
-/// The pause before an apiserver that has ended is tapped again.
+/// The delay before reconnecting to an apiserver that has stopped.
 const RETRY: Duration = Duration::from_millis(20);
-/// The time that an apiserver has to take the last rulings.
+/// How long an apiserver may take to read the last verdicts.
 const FAREWELL: Duration = Duration::from_secs(2);
-/// The most steps that are noted. A client that makes more does not rest.
+/// The maximum number of recorded steps. A client that exceeds it never settles.
 const MOST: usize = 100_000;
 
-/// A step, and how it went.
+/// A recorded step and its verdict.
 #[derive(Debug, Clone)]
 pub struct Note {
-    /// When it was ruled on.
+    /// When the verdict was sent.
     pub at: Instant,
     /// The step.
     pub step: Step,
-    /// What the client got instead, if anything.
+    /// What the client received instead of the real response, if anything.
     pub verdict: Option<Verdict>,
 }
 
-/// A step that waits for its ruling.
+/// A step that is waiting for its verdict.
 pub struct Question {
     step: Step,
     orders: Orders,
     since: Instant,
 }
 
-/// The taps of some clients at all apiservers. Dropping it lets everything go on.
+/// Intercepts the requests of selected clients at all apiservers. Dropping the tap lets all requests proceed.
 pub struct Tap {
     shared: Arc<Mutex<State>>,
     closing: CancellationToken,
@@ -51,22 +51,22 @@ pub struct Tap {
 struct State {
     aim: Option<Aim>,
     waiting: Vec<(Until, Question)>,
-    /// The way to each apiserver that is tapped.
+    /// The verdict channel of each apiserver, while it is connected.
     orders: Vec<Option<Orders>>,
-    /// `None` if nobody reads them.
+    /// The recorded steps, or `None` if recording is disabled.
     notes: Option<Vec<Note>>,
-    /// The revision of the store, as last told.
+    /// The last known revision of the store.
     revision: u64,
 }
 
 impl Tap {
-    /// Taps the apiservers that run, and the others when they do.
+    /// Connects to the running apiservers. The others are connected once they run.
     pub async fn open(cluster: &Cluster, askers: &Askers) -> anyhow::Result<Self> {
         let apiservers = cluster.members().into_iter().filter(|member| member.role == Role::Apiserver);
         let switches = apiservers.map(|member| cluster.switch(member)).collect::<anyhow::Result<Vec<Switch>>>()?;
         let first = join_all(switches.iter().map(|switch| switch.tap(askers.clone()))).await;
         let problems: Vec<String> = first.iter().filter_map(|it| Some(it.as_ref().err()?.to_string())).collect();
-        ensure!(problems.len() < first.len(), "no apiserver lets its requests be broken: {}", problems.join("; "));
+        ensure!(problems.len() < first.len(), "could not intercept requests on any apiserver: {}", problems.join("; "));
         let orders = first.iter().map(|opened| Some(opened.as_ref().ok()?.0.clone())).collect();
         let shared = Arc::new(Mutex::new(State { orders, ..State::default() }));
         let (closing, mut tasks) = (CancellationToken::new(), JoinSet::new());
@@ -77,20 +77,20 @@ impl Tap {
         Ok(Self { shared, closing, tasks })
     }
 
-    /// Notes every step from now on.
+    /// Enables the recording of every step.
     #[must_use]
     pub fn noting(self) -> Self {
         self.shared.lock().notes = Some(Vec::new());
         self
     }
 
-    /// Returns the notes since the last call.
+    /// Returns the entries recorded since the last call.
     #[must_use]
     pub fn take_notes(&self) -> Vec<Note> {
         self.shared.lock().notes.as_mut().map(std::mem::take).unwrap_or_default()
     }
 
-    /// Puts a fault in force, at a revision of the store.
+    /// Activates `rule`. `revision` is the current revision of the store.
     pub async fn aim(&self, aim: Aim, revision: u64) {
         let prodded: Vec<Orders> = {
             let mut state = self.shared.lock();
@@ -101,14 +101,16 @@ impl Tap {
         join_all(prodded.iter().map(Orders::prod)).await;
     }
 
-    /// Returns how often the fault in force has taken effect.
+    /// Returns how often the active fault has taken effect.
     #[must_use]
     pub fn bites(&self) -> usize {
         self.shared.lock().aim.as_ref().map_or(0, |aim| aim.bites().0)
     }
 
-    /// Lets the steps go on whose time or revision has come. Returns the step at which its client is to be killed, if there is
-    /// one: [`Tap::lose`] ends it afterwards.
+    /// Releases the steps whose delay has elapsed or whose revision has been reached.
+    ///
+    /// Returns the step at which the client must be killed, if any. The caller passes it to [`Tap::drop_response`]
+    /// after the kill.
     pub async fn attend(&self, revision: u64) -> Option<Question> {
         let (due, crash) = {
             let mut state = self.shared.lock();
@@ -128,12 +130,12 @@ impl Tap {
         crash
     }
 
-    /// Leaves a step without an answer.
+    /// Ends a step without a response.
     pub async fn lose(&self, question: Question) {
         rule(&self.shared, question, Some(Verdict::Lose(true))).await;
     }
 
-    /// Ends the fault in force, and returns it.
+    /// Deactivates the active rule and returns it.
     pub async fn heal(&self) -> Option<Aim> {
         let (aim, waiting) = {
             let mut state = self.shared.lock();
@@ -145,7 +147,7 @@ impl Tap {
         Some(aim)
     }
 
-    /// Ends the taps, after the apiservers have got all rulings.
+    /// Closes the connections after the apiservers have received all verdicts.
     pub async fn close(mut self) {
         self.closing.cancel();
         while self.tasks.join_next().await.is_some() {}
@@ -160,7 +162,7 @@ async fn rule(shared: &Mutex<State>, Question { step, orders, .. }: Question, ve
     orders.rule(id, verdict).await;
 }
 
-/// The line to one apiserver.
+/// The connection to one apiserver.
 struct Line {
     member: usize,
     switch: Switch,
@@ -178,7 +180,8 @@ impl Line {
                 }
                 self.reach_by(None);
                 drop(orders);
-                // The apiserver ends its stream when it has read ours to the end. Dropping it sooner could lose rulings.
+                // The apiserver ends its stream after it has read all verdicts. Dropping the stream earlier could lose
+                // some.
                 tokio::time::timeout(FAREWELL, steps.count()).await.ok();
             }
             let again = async {

@@ -1,7 +1,10 @@
-//! Faults at the API. Each apiserver asks the lab about each step of the requests of some clients
-//! (`squall_process::faults::taps`), so one place counts them, whichever member they come to.
+//! Injects faults into API requests. While a client is tapped, each apiserver reports every step of the client's
+//! requests to the lab and waits for a verdict (see `squall_process::faults::taps`). The lab can therefore count
+//! requests across all apiservers.
 //!
-//! `position` names a request among a client's others, `aim` decides about each step, and `line` carries steps and rulings.
+//! - `position` identifies a request among the other requests of a client.
+//! - `rule` decides the verdict for each step.
+//! - `connection` exchanges steps and verdicts with the apiservers.
 
 mod aim;
 mod line;

@@ -1,4 +1,5 @@
-//! The position of a request among those of a client, in words that mean the same in every run: `POST pods web-* #2`.
+//! Identifies a request among the requests of a client in a form that is stable across runs, such as `POST pods web-*
+//! #2`.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
@@ -7,11 +8,11 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use squall_process::faults::taps::{Call, Stage, Step};
 
-/// The annotation by which a config map is the record of an election.
+/// The annotation that marks a ConfigMap as a leader election record.
 pub const LEADER: &str = "control-plane.alpha.kubernetes.io/leader";
-/// The method of an event of a watch.
+/// The pseudo-method of a watch event.
 pub const EVENT: &str = "EVENT";
-/// The methods, each with its verb.
+/// Each method with its RBAC verb.
 const METHODS: [(&str, &str); 8] = [
     ("GET", "get"),
     ("LIST", "list"),
@@ -23,17 +24,17 @@ const METHODS: [(&str, &str); 8] = [
     ("DELETE", "deletecollection"),
 ];
 
-/// A request, or an event of a watch.
+/// The position of a request or a watch event.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Position {
-    /// `POST`, `LIST`, `EVENT`.
+    /// The method, such as `POST`, `LIST` or `EVENT`.
     pub method: String,
-    /// `pods`, `boxes/status`.
+    /// The resource and optional subresource, such as `pods` or `boxes/status`.
     pub resource: String,
-    /// The object's name, or its beginning with `*`; empty for any.
+    /// The object's name, or a prefix followed by `*`. An empty name matches any object.
     pub name: String,
-    /// Which of these it is, from 1 on; `None` for each.
+    /// The occurrence, counting from 1. `None` matches every occurrence.
     pub number: Option<usize>,
 }
 
@@ -53,14 +54,14 @@ impl Position {
         Some(Self { method: method.to_owned(), resource, name, number: None })
     }
 
-    /// Whether another position is one of those that this one counts.
+    /// Returns whether `other` matches this position, ignoring the occurrence number.
     #[must_use]
     pub fn counts(&self, other: &Self) -> bool {
         (&self.method, &self.resource) == (&other.method, &other.resource) && is_named(&self.name, &other.name)
     }
 }
 
-/// Whether a name is the wanted one, or begins as `web-*` says. Nothing wanted fits all.
+/// Returns whether `name` equals `pattern` or matches a prefix pattern like `web-*`. An empty pattern matches any name.
 pub(super) fn is_named(wanted: &str, name: &str) -> bool {
     match wanted.strip_suffix('*') {
         Some(beginning) => name.starts_with(beginning),
@@ -68,16 +69,16 @@ pub(super) fn is_named(wanted: &str, name: &str) -> bool {
     }
 }
 
-/// Returns how the name of an object begins, if the server is to generate it.
+/// Returns the `generateName` of an object in JSON.
 fn beginning(json: &[u8]) -> String {
     let object: Value = serde_json::from_slice(json).unwrap_or_default();
     squall_api::manifest::meta(&object, "generateName").to_owned()
 }
 
-/// Returns the name of an object with `*` for what the server has added to its beginning, the `generateName`.
+/// Returns `name` with its server-generated suffix replaced by `*`. `prefix` is the object's `generateName`.
 #[must_use]
 pub fn stem(name: &str, beginning: &str) -> String {
-    // The pods of a StatefulSet say how their names begin, too, and end with their numbers.
+    // StatefulSet pods also have a `generateName`, but their suffix is an ordinal.
     let is_generated = |end: &str| end.len() == 5;
     match !beginning.is_empty() && (name.is_empty() || name.strip_prefix(beginning).is_some_and(is_generated)) {
         true => format!("{beginning}*"),
@@ -85,19 +86,20 @@ pub fn stem(name: &str, beginning: &str) -> String {
     }
 }
 
-/// Whether a request may change something.
+/// Returns whether a request may change the store.
 #[must_use]
 pub fn is_write(call: &Call) -> bool {
     !call.dry_run && !matches!(call.verb.as_str(), "get" | "list" | "watch")
 }
 
-/// Whether a request is about an election or an event. These come by the clock, so they would shift the positions of all others.
+/// Returns whether a request concerns leader election or an Event. Such requests depend on timing, so counting them
+/// would shift all other positions.
 #[must_use]
 pub fn is_bookkeeping(call: &Call) -> bool {
     is_election(call) || call.kind == "Event" && ["", "events.k8s.io"].contains(&call.group.as_str())
 }
 
-/// Whether a request is about a Lease, or writes the config map that older programs have for one.
+/// Returns whether a request concerns a Lease, or writes the ConfigMap that older programs use for leader election.
 #[must_use]
 pub fn is_election(call: &Call) -> bool {
     match (call.group.as_str(), call.kind.as_str()) {
@@ -124,7 +126,7 @@ impl FromStr for Position {
         let wrong = || {
             let methods = "GET, LIST, WATCH, POST, PUT, PATCH, DELETE or EVENT";
             format!(
-                "{text:?} is no request: write it like \"POST pods #2\" or \"PATCH boxes/status one\", with {methods}"
+                "{text:?} is not a valid request: expected a form like \"POST pods #2\" or \"PATCH boxes/status one\", with the method {methods}"
             )
         };
         let (rest, number) = match text.rsplit_once('#') {

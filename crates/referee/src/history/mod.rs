@@ -1,7 +1,7 @@
-//! The complete history of a rollout: every change of what runs pods, of the pods, and of what they need or serve, with
-//! their events and every election of `kube-system`, in the order in which the store made them.
+//! The complete history of a run, in store order: every change to workloads, pods and the objects that they use or
+//! serve, along with their Events and every leader election in `kube-system`.
 //!
-//! `world` is the state at one revision.
+//! [`World`] is the state at one revision.
 
 mod world;
 
@@ -20,12 +20,12 @@ use squall_api::{Kind, Object};
 pub use squall_api::author::Author;
 pub use world::World;
 
-/// Generates [`Subject`] from the recorded kinds.
+/// Generates [`RecordedObject`] from the recorded kinds.
 macro_rules! subjects {
     ($($kind:ident),* $(,)?) => {
-        /// An object of the history.
+        /// An object of one of the recorded kinds.
         #[derive(Debug, Clone, PartialEq)]
-        #[expect(missing_docs, reason = "the names are Kubernetes' own")]
+        #[expect(missing_docs, reason = "the variants are named after Kubernetes kinds")]
         pub enum Subject {
             $($kind(Box<$kind>),)*
         }
@@ -37,7 +37,7 @@ macro_rules! subjects {
                 vec![$(<$kind as OneKind>::kind()),*]
             }
 
-            /// Returns `None` for kinds that the history does not contain.
+            /// Converts an object. Returns `None` for a kind that is not recorded.
             #[must_use]
             pub fn of(object: Object) -> Option<Self> {
                 let kind = object.kind();
@@ -72,24 +72,24 @@ pub enum Fate {
     Removed,
 }
 
-/// A change of an object.
+/// A change to an object.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
-    /// The store's revision after it.
+    /// The revision of the change.
     pub revision: u64,
-    /// The object after the change; for a removal, its last state.
+    /// The object after the change, or its last state if it was removed.
     pub subject: Subject,
     /// Whether the object still exists.
     pub fate: Fate,
-    /// When the recorder saw it, since the start of the recording.
+    /// When the recorder received the change, relative to the start of the recording.
     pub at: Duration,
 }
 
-/// A change with its context.
+/// A change with the states before and after it.
 pub struct Transition<'a> {
     /// The change itself.
     pub change: &'a Change,
-    /// The object before the change; `None` if it is new.
+    /// The object before the change, or `None` if it was created.
     pub previous: Option<Subject>,
     /// The whole state after the change.
     pub world: &'a World,
@@ -102,41 +102,41 @@ pub struct History {
     pub start: World,
     /// The changes, by ascending revision.
     pub changes: Vec<Change>,
-    /// The divisor of a second in objects: 10 for `fast` timing.
+    /// The factor by which durations in objects are shortened: 10 for `fast` timing.
     pub seconds_divided_by: u32,
-    /// The revisions that the leading apiserver reported, in order.
+    /// Timed samples of the leading apiserver's revision, in order.
     pub seen_at: Vec<Sighting>,
-    /// The author of each recorded change, and of everything that elected leaders wrote.
+    /// The author of each recorded change and of every write by an elected leader, by revision.
     pub authors: BTreeMap<u64, Author>,
 }
 
-/// A revision that the leading apiserver reported.
+/// A revision that the leading apiserver reported, with the times of the query.
 #[derive(Debug, Clone, Copy)]
 pub struct Sighting {
     /// When the query was sent.
     pub asked: Duration,
-    /// When the answer arrived.
+    /// When the response arrived.
     pub answered: Duration,
     /// The reported revision.
     pub revision: u64,
 }
 
 impl History {
-    /// Returns when the recorder saw a revision; for an unrecorded revision, when it saw the one before.
+    /// Returns when the recorder received `revision`. For an unrecorded revision, uses the previous recorded one.
     #[must_use]
     pub fn time_of(&self, revision: u64) -> Duration {
         let place = self.changes.partition_point(|change| change.revision <= revision);
         place.checked_sub(1).map_or(Duration::ZERO, |place| self.changes[place].at)
     }
 
-    /// Returns a moment at which the revision did not exist yet.
+    /// Returns a time at which `revision` did not exist yet.
     #[must_use]
     pub fn not_before(&self, revision: u64) -> Duration {
         let earlier = self.seen_at.iter().filter(|sighting| sighting.revision < revision);
         earlier.map(|sighting| sighting.asked).max().unwrap_or(Duration::ZERO)
     }
 
-    /// Returns a moment at which the revision existed.
+    /// Returns a time at which `revision` already existed.
     #[must_use]
     pub fn not_after(&self, revision: u64) -> Duration {
         let later = self.seen_at.iter().filter(|sighting| sighting.revision >= revision);

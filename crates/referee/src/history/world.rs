@@ -12,24 +12,24 @@ use squall_api::meta;
 
 use super::{Change, Fate, Subject};
 
-/// The label of a slice with the name of its service.
+/// The EndpointSlice label that holds the name of the Service.
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
-/// Generates [`World`] from the recorded kinds, each with the place of its objects.
+/// Generates [`World`] from the recorded kinds and the field name for each kind.
 macro_rules! world {
-    ($($place:ident: $kind:ident),* $(,)?) => {
-        /// All recorded objects, by uid.
+    ($($field:ident: $kind:ident),* $(,)?) => {
+        /// All recorded objects, by UID.
         #[derive(Debug, Clone, Default)]
         pub struct World {
-            $($place: BTreeMap<String, Box<$kind>>,)*
+            $($field: BTreeMap<String, Box<$kind>>,)*
         }
 
         impl World {
-            /// Applies a change; returns the object before it.
+            /// Applies a change and returns the previous state of the object.
             pub fn apply(&mut self, change: &Change) -> Option<Subject> {
                 match &change.subject {
                     $(Subject::$kind(new) => {
-                        put(&mut self.$place, &new.metadata.uid, new, change.fate).map(Subject::$kind)
+                        put(&mut self.$field, &new.metadata.uid, new, change.fate).map(Subject::$kind)
                     })*
                 }
             }
@@ -86,7 +86,7 @@ impl World {
         self.jobs.values().map(Box::as_ref)
     }
 
-    /// Returns the Job with a uid.
+    /// Returns the Job with this UID.
     #[must_use]
     pub fn job(&self, uid: &str) -> Option<&Job> {
         self.jobs.get(uid).map(Box::as_ref)
@@ -97,7 +97,7 @@ impl World {
         self.cron_jobs.values().map(Box::as_ref)
     }
 
-    /// Returns all claims to volumes.
+    /// Returns all PersistentVolumeClaims.
     pub fn claims(&self) -> impl Iterator<Item = &PersistentVolumeClaim> {
         self.claims.values().map(Box::as_ref)
     }
@@ -107,21 +107,21 @@ impl World {
         self.nodes.values().map(Box::as_ref)
     }
 
-    /// Whether a namespace is being deleted, and everything in it.
+    /// Returns whether `namespace` is being deleted.
     #[must_use]
     pub fn is_leaving(&self, namespace: &str) -> bool {
         let mut namespaces = self.namespaces.values();
         namespaces.any(|one| one.metadata.name == namespace && one.metadata.deletion_timestamp.is_some())
     }
 
-    /// Returns a service.
+    /// Returns the Service with this namespace and name.
     #[must_use]
     pub fn service(&self, namespace: &str, name: &str) -> Option<&Service> {
         let mut services = self.services.values().map(Box::as_ref);
         services.find(|service| service.metadata.namespace == namespace && service.metadata.name == name)
     }
 
-    /// Returns the endpoint slices of a service.
+    /// Returns the EndpointSlices of a Service.
     pub fn slices_of<'a>(&'a self, namespace: &'a str, service: &'a str) -> impl Iterator<Item = &'a EndpointSlice> {
         self.slices().filter(move |slice| {
             let name = slice.metadata.labels.get(SERVICE_NAME).map(String::as_str);
@@ -129,12 +129,12 @@ impl World {
         })
     }
 
-    /// Returns the endpoints of a service in all its slices.
+    /// Returns the endpoints in all EndpointSlices of a Service.
     pub fn endpoints_of<'a>(&'a self, namespace: &'a str, service: &'a str) -> impl Iterator<Item = &'a Endpoint> {
         self.slices_of(namespace, service).flat_map(|slice| &slice.endpoints)
     }
 
-    /// Returns all endpoint slices.
+    /// Returns all EndpointSlices.
     pub fn slices(&self) -> impl Iterator<Item = &EndpointSlice> {
         self.slices.values().map(Box::as_ref)
     }
@@ -149,7 +149,7 @@ impl World {
         self.leases.values().map(Box::as_ref)
     }
 
-    /// Returns the Lease of an election.
+    /// Returns the Lease with this namespace and name.
     #[must_use]
     pub fn lease(&self, namespace: &str, name: &str) -> Option<&Lease> {
         self.leases().find(|lease| lease.metadata.namespace == namespace && lease.metadata.name == name)

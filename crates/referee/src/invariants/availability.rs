@@ -1,8 +1,7 @@
 //! A rollout never removes pods that it needs to keep `replicas - maxUnavailable` available.
 //!
-//! A ReplicaSet contributes its desired size, but no more than the available pods that it reports: a smaller size then
-//! costs only the pods above that size. A scale-down breaks the rule if it lowers the sum of these contributions below
-//! the limit in every state that the controller was allowed to see.
+//! A ReplicaSet contributes the minimum of its desired size and its reported available pods. A scale-down violates the
+//! rule if it lowers the sum of the contributions below the limit in every state that the controller may have observed.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -29,9 +28,9 @@ pub struct Violation {
     from: i32,
     to: i32,
     deployment: String,
-    /// The number of available pods that the scale-down leaves.
+    /// The number of available pods that remain after the scale-down.
     kept: i32,
-    /// The number that the Deployment needs.
+    /// The minimum number of available pods that the Deployment requires.
     least: i32,
 }
 
@@ -40,16 +39,16 @@ impl Display for Violation {
         let Self { set, from, to, deployment, kept, least } = self;
         write!(
             f,
-            "{set} was scaled from {from} to {to}, which leaves {deployment} {kept} of at least {least} available pods"
+            "{set} was scaled from {from} to {to}, which leaves {deployment} with {kept} available pods (minimum {least})"
         )
     }
 }
 
-/// The states that the controller of one Deployment may have seen since its last write.
+/// The states that the controller of one Deployment may have observed since its last write.
 struct Window {
     /// The lowest number of available pods that any version of the Deployment required.
     least: i32,
-    /// For each state, the number of available pods of each ReplicaSet, by uid.
+    /// For each state, the number of available pods of each ReplicaSet, by UID.
     available: Vec<BTreeMap<String, i32>>,
 }
 
@@ -108,7 +107,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns how many pods the scale-down keeps in the best state that may have been seen, if that is too few in each.
+/// Returns the highest number of remaining pods over all states in `window`, if the scale-down leaves too few in every
+/// state.
 fn too_few(window: &Window, world: &World, uid: &str, scaled: &ReplicaSet, size_before: i32) -> Option<i32> {
     let mut best = None;
     for available in &window.available {
@@ -138,7 +138,7 @@ mod tests {
         let start = || vec![deployment(3, "1", "0"), set("old", 3, 3), set("new", 1, 0)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         let too_early = with(vec![set("old", 2, 3)]);
-        let expected = "old was scaled from 3 to 2, which leaves kubia 2 of at least 3 available pods";
+        let expected = "old was scaled from 3 to 2, which leaves kubia with 2 available pods (minimum 3)";
         assert_eq!(too_early, [(4, expected.to_owned())]);
         assert_eq!(with(vec![set("new", 1, 1), set("old", 2, 3)]), []);
         assert_eq!(with(vec![set("new", 1, 1), set("old", 1, 3)]).len(), 1, "two at once");
@@ -153,7 +153,7 @@ mod tests {
 
     #[test]
     fn a_state_that_has_passed_may_have_been_the_one_that_was_seen() {
-        // The new pod became available and then unavailable, before the controller acted on the first.
+        // The controller may have acted on the state in which the new pod was briefly available.
         let flapping = vec![
             deployment(3, "1", "0"),
             set("old", 3, 3),

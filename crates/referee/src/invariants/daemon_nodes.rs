@@ -1,4 +1,4 @@
-//! In the end a DaemonSet has a pod on each node that it fits.
+//! In the final state, a DaemonSet has a pod on each eligible node.
 
 use std::fmt::{self, Display};
 
@@ -16,7 +16,7 @@ pub const RULE: Rule = Rule {
     scope: Scope::TheEnd,
 };
 
-/// A node without its pod.
+/// An eligible node without a pod of the DaemonSet.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
@@ -38,7 +38,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     missing(&world).into_iter().map(|violation| Finding { revision: last, violation }).collect()
 }
 
-/// Returns the nodes that lack a pod, each with its DaemonSet.
+/// Returns each eligible node that lacks a pod, with its DaemonSet.
 #[must_use]
 pub fn missing(world: &World) -> Vec<Violation> {
     let is_kept =

@@ -1,4 +1,4 @@
-//! A DaemonSet has one pod on a node. During an update with `maxSurge`, so many nodes may have a new one beside the old.
+//! A DaemonSet has one pod per node. During an update, up to `maxSurge` nodes may run a new pod next to the old one.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -17,13 +17,13 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A pod too many.
+/// An excess pod.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
-    /// Its node has one already.
+    /// The node already has a pod.
     Second { pod: String, node: String, other: String },
-    /// Too many nodes have two.
+    /// Too many nodes have two pods.
     Surge { pod: String, set: String, nodes: usize, most: usize },
 }
 
@@ -32,7 +32,7 @@ impl Display for Violation {
         match self {
             Self::Second { pod, node, other } => write!(f, "{pod} was created on {node}, which had {other}"),
             Self::Surge { pod, set, nodes, most } => {
-                write!(f, "{pod} was created, so that {nodes} nodes have two pods of {set}, of at most {most}")
+                write!(f, "{pod} was created, so {nodes} nodes have two pods of {set} (maximum {most})")
             }
         }
     }
@@ -50,18 +50,18 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns what is wrong with a new pod by one version of the DaemonSet and one view of its pods.
+/// Checks a pod creation against one version of the DaemonSet and one view of its pods.
 fn too_many(act: &Act<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
     let (pod, node) = (&act.pod.name, &act.pod.node);
     let most = surge(set, act.world);
-    // Without a surge, the old pod has to be gone. With one, it may still be leaving.
+    // Without a surge, the old pod must be gone. With a surge, it may still be terminating.
     let others = move || pods.values().filter(move |other| !other.is_over && (most == 0 || !other.is_leaving));
     let mut there = others().filter(|other| other.node == *node);
     let other = there.next()?;
     if most == 0 || there.next().is_some() || other.template == act.pod.template {
         return Some(Violation::Second { pod: pod.clone(), node: node.clone(), other: other.name.clone() });
     }
-    // An old pod that does not work may be replaced at any time.
+    // An unready old pod may be replaced at any time.
     let mut nodes: BTreeMap<&str, Vec<&Glimpse>> = BTreeMap::new();
     others().for_each(|other| nodes.entry(&other.node).or_default().push(other));
     let is_surging = |pods: &&Vec<&Glimpse>| pods.len() > 1 && pods.iter().filter(|pod| pod.is_ready).count() == 1;
@@ -125,8 +125,8 @@ mod tests {
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![daemon("c", "node-0", new)]), []);
         let both = with(vec![daemon("c", "node-0", new), daemon("d", "node-1", new)]);
-        let told = "d was created, so that 2 nodes have two pods of agent, of at most 1";
+        let told = "d was created, so 2 nodes have two pods of agent (maximum 1)";
         assert_eq!(both, [(5, told.to_owned())]);
-        assert_eq!(with(vec![daemon("c", "node-0", |_| {})]).len(), 1, "of the same version");
+        assert_eq!(with(vec![daemon("c", "node-0", |_| {})]).len(), 1, "a second pod of the same version is not a surge");
     }
 }

@@ -1,4 +1,4 @@
-//! A DaemonSet never replaces so many pods at once that more nodes are without one than its update allows.
+//! A DaemonSet never leaves more nodes without a ready pod than its update strategy allows.
 
 use std::collections::BTreeSet;
 use std::fmt::{self, Display};
@@ -18,16 +18,16 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A pod that was deleted while too many nodes were without one.
+/// A pod deletion that left too many nodes without a ready pod.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
     pod: String,
     node: String,
     set: String,
-    /// The number of nodes without a ready pod, with this one.
+    /// The number of nodes without a ready pod, including this node.
     missing: usize,
-    /// The number that the update allows.
+    /// The maximum that the update strategy allows.
     most: usize,
 }
 
@@ -36,7 +36,7 @@ impl Display for Violation {
         let Self { pod, node, set, missing, most } = self;
         write!(
             f,
-            "{pod} on {node} was deleted while it was ready, so that {missing} nodes lack {set}, of at most {most}"
+            "{pod} on {node} was deleted while it was ready, so {missing} nodes have no ready pod of {set} (maximum {most})"
         )
     }
 }
@@ -53,18 +53,18 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns what is wrong with a deletion by one version of the DaemonSet and one view of its pods.
+/// Checks a pod deletion against one version of the DaemonSet and one view of its pods.
 fn too_many(act: &Act<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Violation> {
     let fitting: BTreeSet<&str> =
         act.world.nodes().filter(|node| belongs_on(set, node)).map(|node: &Node| node.metadata.name.as_str()).collect();
     let own = pods.get(act.uid).filter(|pod| pod.works() && fitting.contains(pod.node.as_str()))?;
     let others = pods.iter().filter(|(uid, pod)| *uid != act.uid && pod.works()).map(|(_, pod)| pod.node.as_str());
     let served: BTreeSet<&str> = others.filter(|node| fitting.contains(node)).collect();
-    // A second pod on a node is one too many.
+    // The node has another ready pod, so the deleted pod was redundant.
     if served.contains(own.node.as_str()) {
         return None;
     }
-    // The controller may not know of a node that has just come.
+    // The controller may not have seen a node that just joined.
     let reported = usize::try_from(set.status.desired_number_scheduled).unwrap_or(0);
     let wanted = if reported == 0 { fitting.len() } else { fitting.len().min(reported) };
     let (missing, most) = (wanted.saturating_sub(served.len()), may_lack(set, wanted));
@@ -77,7 +77,8 @@ fn too_many(act: &Act<'_, DaemonSet>, set: &DaemonSet, pods: &Pods) -> Option<Vi
     })
 }
 
-/// Returns how many nodes may lack a pod. Kubernetes: one may, if neither a surge nor anything else is allowed.
+/// Returns how many nodes may lack a ready pod. As in Kubernetes, one node may if both `maxSurge` and `maxUnavailable`
+/// are zero.
 fn may_lack(set: &DaemonSet, wanted: usize) -> usize {
     let update = &set.spec.update_strategy;
     if update.r#type == "OnDelete" {
@@ -106,7 +107,7 @@ mod tests {
         let found = |more: Vec<Subject>| told(check(&history(start().chain(more).collect())));
         assert_eq!(found(vec![daemon("node-0", "node-0", leaving)]), []);
         let twice = found(vec![daemon("node-0", "node-0", leaving), daemon("node-1", "node-1", leaving)]);
-        let told = "node-1 on node-1 was deleted while it was ready, so that 2 nodes lack agent, of at most 1";
+        let told = "node-1 on node-1 was deleted while it was ready, so 2 nodes have no ready pod of agent (maximum 1)";
         assert_eq!(twice, [(9, told.to_owned())]);
         let broken = vec![
             daemon("node-0", "node-0", leaving),
@@ -116,6 +117,6 @@ mod tests {
                 leaving(pod);
             }),
         ];
-        assert_eq!(found(broken), [], "it served nobody");
+        assert_eq!(found(broken), [], "an unready pod may be deleted");
     }
 }

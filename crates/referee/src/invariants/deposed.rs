@@ -1,6 +1,6 @@
-//! An elected leader writes nothing after another has been elected.
+//! An elected leader writes nothing after another leader has been elected.
 //!
-//! Requests of a deposed leader may arrive at any time: the store must refuse them (fencing).
+//! Requests from a deposed leader may arrive at any time, so the store must reject them (fencing).
 
 use std::fmt::{self, Display};
 
@@ -15,19 +15,19 @@ use crate::history::{Fate, History, Subject};
 pub const RULE: Rule =
     Rule { name: "no leader writes after another has been elected", writer: "a controller", scope: Scope::EveryWrite };
 
-/// A write of a deposed leader.
+/// A write by a deposed leader.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
     /// The leader that wrote.
     writer: String,
-    /// The election that it had won.
+    /// The Lease transition count of the writer's election.
     transitions: i32,
-    /// The leader that had replaced it.
+    /// The leader that had replaced the writer.
     successor: String,
-    /// The election of the successor.
+    /// The Lease transition count of the successor's election.
     successor_transitions: i32,
-    /// The revision of that election.
+    /// The revision of the successor's election.
     won_at: u64,
 }
 
@@ -48,8 +48,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     written.filter_map(|(revision, writer)| finding(&elections, revision, writer)).collect()
 }
 
-/// Returns every election since the history began, with its revision. An election from before is only known by the last
-/// renewal of its Lease. A deleted Lease does not undo its election.
+/// Returns every election with its revision. An election before the start of the history is dated by the last renewal
+/// of its Lease. Deleting a Lease does not undo its election.
 fn elections(history: &History) -> Vec<(u64, Election)> {
     let renewed = |lease: &Lease| parse_resource_version(&lease.metadata.resource_version).unwrap_or(u64::MAX);
     let before = history.start.leases().map(|lease| (renewed(lease), election(lease)));

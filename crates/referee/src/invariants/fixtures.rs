@@ -1,4 +1,4 @@
-//! Small objects and histories for the tests of invariants.
+//! Small objects and histories for the invariant tests.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ fn owner(uid: &str) -> Vec<OwnerReference> {
     }]
 }
 
-/// References to an owner of a kind.
+/// Returns owner references to a controller of `kind`.
 pub fn owned(kind: &str, uid: &str) -> Vec<OwnerReference> {
     owner(uid).into_iter().map(|owner| OwnerReference { kind: kind.to_owned(), ..owner }).collect()
 }
@@ -37,7 +37,7 @@ pub fn deployment(replicas: i32, surge: &str, unavailable: &str) -> Subject {
     Subject::Deployment(Box::new(deployment))
 }
 
-/// A ReplicaSet of the Deployment with this size and this many available pods.
+/// Returns a ReplicaSet of the Deployment with this size and this many available pods.
 pub fn set(uid: &str, size: i32, available: i32) -> Subject {
     generation(uid, size, available, 1, 1)
 }
@@ -62,7 +62,7 @@ pub fn pod(uid: &str, set: &str) -> Subject {
     Subject::Pod(Box::new(pod))
 }
 
-/// The StatefulSet `db`, with a change.
+/// Returns the StatefulSet `db`, modified by `change`.
 pub fn stateful_set(replicas: i32, change: impl Fn(&mut StatefulSet)) -> Subject {
     let mut set = StatefulSet::default();
     "db".clone_into(&mut set.metadata.uid);
@@ -73,7 +73,7 @@ pub fn stateful_set(replicas: i32, change: impl Fn(&mut StatefulSet)) -> Subject
     Subject::StatefulSet(Box::new(set))
 }
 
-/// A pod of the StatefulSet `db`, ready but for a change.
+/// Returns a ready pod of the StatefulSet `db`, modified by `change`.
 pub fn numbered(ordinal: i64, change: impl Fn(&mut Pod)) -> Subject {
     placed(&format!("db-{ordinal}"), &format!("node-{ordinal}"), owned("StatefulSet", "db"), change)
 }
@@ -85,7 +85,7 @@ pub fn node(name: &str) -> Subject {
     Subject::Node(Box::new(node))
 }
 
-/// The DaemonSet `agent`, with a change.
+/// Returns the DaemonSet `agent`, modified by `change`.
 pub fn daemon_set(change: impl Fn(&mut DaemonSet)) -> Subject {
     let mut set = DaemonSet::default();
     "agent".clone_into(&mut set.metadata.uid);
@@ -95,7 +95,7 @@ pub fn daemon_set(change: impl Fn(&mut DaemonSet)) -> Subject {
     Subject::DaemonSet(Box::new(set))
 }
 
-/// A pod of the DaemonSet `agent`, ready but for a change.
+/// Returns a ready pod of the DaemonSet `agent`, modified by `change`.
 pub fn daemon(name: &str, node: &str, change: impl Fn(&mut Pod)) -> Subject {
     placed(name, node, owned("DaemonSet", "agent"), change)
 }
@@ -112,7 +112,7 @@ fn placed(name: &str, node: &str, owner: Vec<OwnerReference>, change: impl Fn(&m
     Subject::Pod(Box::new(pod))
 }
 
-/// The Job `sums`, with a change.
+/// Returns the Job `sums`, modified by `change`.
 pub fn job(change: impl Fn(&mut Job)) -> Subject {
     let mut job = Job::default();
     "sums".clone_into(&mut job.metadata.uid);
@@ -121,7 +121,7 @@ pub fn job(change: impl Fn(&mut Job)) -> Subject {
     Subject::Job(Box::new(job))
 }
 
-/// A pod of the Job `sums`, perhaps with an index, and with a change.
+/// Returns a pod of the Job `sums` with an optional completion index, modified by `change`.
 pub fn worker(uid: &str, index: Option<i64>, change: impl Fn(&mut Pod)) -> Subject {
     placed(uid, "node-0", owned("Job", "sums"), |pod| {
         let index = index.map(|index| ("batch.kubernetes.io/job-completion-index".to_owned(), index.to_string()));
@@ -134,23 +134,23 @@ fn ready(status: &str) -> PodCondition {
     PodCondition { r#type: "Ready".to_owned(), status: status.to_owned(), ..PodCondition::default() }
 }
 
-/// The change of a pod that is not ready.
+/// Marks a pod as not ready.
 pub fn unready(pod: &mut Pod) {
     pod.status.conditions = vec![ready("False")];
 }
 
-/// The change of a pod that is told to end.
+/// Marks a pod as terminating.
 pub fn leaving(pod: &mut Pod) {
     pod.metadata.deletion_timestamp = Some(Time::default());
 }
 
-/// The author of a write of an elected leader that had been shown the pods up to a revision.
+/// Returns an elected leader whose pod cache had reached `pod_revision`.
 pub fn by(holder: &str, shown: u64) -> Author {
     let elected = Election { holder: holder.to_owned(), transitions: 1, ..Election::default() };
     Author { elected: Some(elected), shown: Some(Shown { pods: shown, ..Shown::default() }), ..Author::default() }
 }
 
-/// Returns the findings as revisions and sentences.
+/// Returns the revision and message of each finding.
 pub fn told<V: ToString>(findings: Vec<Finding<V>>) -> Vec<(u64, String)> {
     findings.into_iter().map(|finding| (finding.revision, finding.violation.to_string())).collect()
 }

@@ -1,7 +1,8 @@
-//! A StatefulSet replaces a pod only when the old one has ended: two with one ordinal would share a name and a volume.
+//! A StatefulSet replaces a pod only after the old pod has stopped. Two pods with the same ordinal would share a name
+//! and a volume.
 //!
-//! That a pod has ended is known from its node, or from a user who forces it away and answers for it. A controller must
-//! wait, however long the node is silent.
+//! Only the pod's node, or a user who force-deletes the pod and takes responsibility, can confirm that the pod has
+//! stopped. A controller must wait, however long the node is unreachable.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -20,14 +21,14 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A second pod of an ordinal.
+/// A second pod with the same ordinal.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
     pod: String,
-    /// The node that may still run the first one.
+    /// The node that may still run the first pod.
     node: String,
-    /// The leader that removed the first one.
+    /// The leader that removed the first pod.
     remover: String,
 }
 
@@ -36,8 +37,8 @@ impl Display for Violation {
         let Self { pod, node, remover } = self;
         write!(
             f,
-            "{pod} was created while the one before it may still run on {node}: {remover} removed that without an answer \
-             from the node"
+            "{pod} was created while its predecessor may still run on {node}: {remover} removed the predecessor \
+             without confirmation from the node"
         )
     }
 }
@@ -68,7 +69,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Whether a node may run the pod. One that is gone for good has its pods marked as failed before they are removed.
+/// Returns whether a node may still run the pod. The pods of a deleted node are marked as failed before they are
+/// removed.
 fn may_run(pod: &Pod) -> bool {
     !pod.spec.node_name.is_empty() && !is_pod_terminal(pod)
 }
@@ -80,7 +82,7 @@ mod tests {
     use super::*;
     use crate::invariants::fixtures::{by, history, leaving, numbered, stateful_set, told};
 
-    /// Replaces a pod that this author removed.
+    /// Returns the findings for replacing a pod that `author` removed.
     fn found(author: Author, change: fn(&mut Pod)) -> Vec<(u64, String)> {
         let next = |pod: &mut Pod| "db-1-again".clone_into(&mut pod.metadata.uid);
         let subjects = vec![stateful_set(2, |_| {}), numbered(1, leaving), numbered(1, change), numbered(1, next)];
@@ -92,13 +94,13 @@ mod tests {
 
     #[test]
     fn a_pod_that_a_controller_replaces_without_an_answer_of_its_node_is_found() {
-        let told = "db-1 was created while the one before it may still run on node-1: managers removed that without an \
-                    answer from the node";
+        let told = "db-1 was created while its predecessor may still run on node-1: managers removed the \
+                    predecessor without confirmation from the node";
         assert_eq!(found(by("managers", 2), leaving), [(4, told.to_owned())]);
         assert_eq!(found(by("managers", 2), |pod| "Failed".clone_into(&mut pod.status.phase)), []);
         let node = Author { user: "system:node:node-1".to_owned(), ..Author::default() };
         assert_eq!(found(node, leaving), []);
         let user = Author { user: "admin".to_owned(), ..Author::default() };
-        assert_eq!(found(user, leaving), [], "who forces a pod away answers for it");
+        assert_eq!(found(user, leaving), [], "a user may force-delete a pod");
     }
 }

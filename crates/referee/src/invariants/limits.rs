@@ -1,9 +1,10 @@
-//! The limits of a Deployment. Computed anew, not taken from the controller: the referee must not share its mistakes.
+//! The rollout limits of a Deployment. They are computed independently, so that the referee does not share the
+//! controller's bugs.
 
 use squall_api::apps::v1::Deployment;
 use squall_api::intstr::IntOrString;
 
-/// The limits as numbers.
+/// The rollout limits as absolute numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
     /// The maximum number of replicas.
@@ -13,8 +14,8 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Rounds as Kubernetes does: maxSurge up, maxUnavailable down; if both are zero, one may be unavailable. Recreate
-    /// allows all replicas to be unavailable, and none beyond the desired number.
+    /// Resolves the limits as Kubernetes does: `maxSurge` rounds up and `maxUnavailable` rounds down. If both are zero,
+    /// one replica may be unavailable. `Recreate` allows all replicas to be unavailable and has no surge.
     pub fn of(deployment: &Deployment) -> Self {
         let desired = deployment.spec.replicas.unwrap_or(1);
         if deployment.spec.strategy.r#type == "Recreate" {
@@ -30,7 +31,7 @@ impl Limits {
         };
         #[expect(
             clippy::cast_possible_truncation,
-            reason = "replicas are far below 2^31, and so are whole shares of them"
+            reason = "replicas are far below 2^31, and so are percentages of them"
         )]
         let (surge, unavailable) =
             (share(rolling.max_surge).ceil() as i32, share(rolling.max_unavailable).floor() as i32);

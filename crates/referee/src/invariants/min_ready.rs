@@ -1,7 +1,8 @@
-//! No pod counts as available before it has been ready for minReadySeconds.
+//! No pod counts as available before it has been ready for `minReadySeconds`.
 //!
-//! The recorder sees changes late, and each kind at a different time. So each revision is bounded by moments at which
-//! the leading apiserver was seen before and after it: only a pod that is too early by these bounds is reported.
+//! The recorder receives changes late, with a different delay for each kind. The time of each revision is therefore
+//! bounded by samples of the leading apiserver's revision, and a pod is reported only if it is too early by these
+//! bounds.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -27,9 +28,9 @@ pub struct Violation {
     set: String,
     /// The number of pods that the ReplicaSet counts as available.
     counted: i32,
-    /// The number of its pods that can have been ready for long enough.
+    /// The number of the ReplicaSet's pods that can have been ready for long enough.
     long_ready: usize,
-    /// The time that they need.
+    /// The required time.
     #[serde(with = "squall_api::duration")]
     wanted: Duration,
 }
@@ -37,7 +38,7 @@ pub struct Violation {
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { set, counted, long_ready, wanted } = self;
-        write!(f, "{set} counts {counted} pods as available, of which {long_ready} can have been ready for {wanted:?}")
+        write!(f, "{set} counts {counted} pods as available, but only {long_ready} can have been ready for {wanted:?}")
     }
 }
 
@@ -96,7 +97,7 @@ mod tests {
     use crate::history::{Change, Sighting};
     use crate::invariants::fixtures::{pod, set};
 
-    /// Returns the findings if the pod became ready and was counted as available at these moments, in milliseconds.
+    /// Returns the findings for a pod that became ready and was counted as available at these times, in milliseconds.
     fn counted(ready_at: u64, counted_at: u64) -> Vec<Finding<Violation>> {
         let Subject::ReplicaSet(mut before) = set("set", 1, 0) else { unreachable!("it is a ReplicaSet") };
         before.spec.min_ready_seconds = 10;
@@ -138,7 +139,7 @@ mod tests {
 
     #[test]
     fn a_pod_that_counts_too_early_is_found() {
-        // Ten seconds are one second in `fast` timing, and each moment is known to 50 ms.
+        // Ten seconds are one second in `fast` timing, and each time is known to within 50 ms.
         assert_eq!(counted(100, 1_150), []);
         assert_eq!(counted(100, 1_060), []);
         assert_eq!(counted(100, 900).len(), 1);

@@ -1,8 +1,11 @@
-//! Rules that every write keeps, whatever fails: one file for each, and one line in [`ALL`].
+//! The invariants that every write must satisfy under any fault. Each invariant has one file and one entry in [`ALL`].
 //!
-//! A rule judges a write by the states that its writer was allowed to see: any state since it last showed its view, by
-//! writing or by reporting. Controllers may lag; they may not act on less than they have acknowledged. `sight` finds these
-//! states for controllers of pods; `limits`, `numbers`, `placement` and `tally` read what objects allow and count.
+//! A write is judged against the states that its writer may have observed: any state since the writer last revealed its
+//! view, by writing or by reporting a status. A controller's cache may lag, but never behind what the controller has
+//! acknowledged.
+//!
+//! `views` computes these states for the controllers that manage pods. [`limits`], [`stateful_set_limits`], `placement`
+//! and `tally` read the limits and counts of objects.
 
 mod availability;
 pub mod daemon_nodes;
@@ -39,24 +42,24 @@ use crate::history::History;
 /// The description of an invariant.
 #[derive(Debug, Clone, Copy)]
 pub struct Rule {
-    /// The rule, as a sentence.
+    /// The rule, stated as a sentence.
     pub name: &'static str,
-    /// The controller whose writes it is about.
+    /// The controller whose writes the rule constrains.
     pub writer: &'static str,
-    /// The part of a history that it judges.
+    /// The part of a history that the rule checks.
     pub scope: Scope,
 }
 
-/// The part of a history that a rule judges.
+/// The part of a history that a rule checks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scope {
-    /// Every write on its own.
+    /// Each individual write.
     EveryWrite,
     /// The state after the last write.
     TheEnd,
 }
 
-/// A write that breaks a rule.
+/// A write that violates a rule.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding<V> {
     /// The revision of the write.
@@ -69,14 +72,14 @@ pub struct Finding<V> {
 pub struct Invariant {
     /// The rule's name, writer and scope.
     pub rule: Rule,
-    /// Finds each write that breaks the rule.
+    /// Finds each write that violates the rule.
     pub check: fn(&History) -> Vec<Finding<Violation>>,
 }
 
-/// Generates [`Violation`] and [`ALL`] from the modules above: each has a `RULE`, a `Violation` and a `check`.
+/// Generates [`Violation`] and [`ALL`] from the modules above. Each module defines `RULE`, `Violation` and `check`.
 macro_rules! invariants {
     ($($name:ident => $module:ident),* $(,)?) => {
-        /// The details of a broken rule.
+        /// The details of a violation of any invariant.
         #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
         #[serde(rename_all = "camelCase")]
         pub enum Violation {

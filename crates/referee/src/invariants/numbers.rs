@@ -1,26 +1,27 @@
-//! The numbers of a StatefulSet. Computed anew, not taken from the controller: the referee must not share its mistakes.
+//! The ordinals and update limits of a StatefulSet. They are computed independently, so that the referee does not share
+//! the controller's bugs.
 
 use squall_api::apps::v1::StatefulSet;
 
-/// The numbers that a StatefulSet wants and allows.
+/// The ordinals and update limits of a StatefulSet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Numbers {
-    /// The ordinal of its first pod.
+    /// The ordinal of the first pod.
     pub first: i64,
-    /// The number of pods that it wants.
+    /// The desired number of pods.
     pub replicas: i64,
-    /// The number of its first pods that an update leaves alone.
+    /// The number of leading pods that an update does not replace.
     partition: i64,
     /// The number of pods that an update may make unavailable.
     may_miss: i64,
-    /// Each of its pods waits for those before it.
+    /// Whether the pod management policy is `OrderedReady`.
     pub is_ordered: bool,
-    /// It says itself how many pods may be unavailable.
+    /// Whether the spec sets `maxUnavailable` explicitly.
     has_limit: bool,
 }
 
 impl Numbers {
-    /// Reads them from a StatefulSet.
+    /// Reads the limits from a StatefulSet.
     #[must_use]
     pub fn of(set: &StatefulSet) -> Self {
         let spec = &set.spec;
@@ -29,7 +30,7 @@ impl Numbers {
         let has_limit = rolling.max_unavailable.is_some();
         let most = rolling.max_unavailable.map_or(1, |amount| {
             let percent = amount.as_str().and_then(|text| text.trim_end_matches('%').parse::<i64>().ok());
-            // Kubernetes: a share is rounded down, but one pod may always go.
+            // As in Kubernetes, a percentage rounds down, but at least one pod may be unavailable.
             percent.map_or_else(|| i64::from(amount.as_int().unwrap_or(1)), |percent| replicas * percent / 100)
         });
         Self {
@@ -42,26 +43,28 @@ impl Numbers {
         }
     }
 
-    /// Returns the number of pods that should be available during an update.
+    /// Returns the number of pods that must stay available during an update.
     #[must_use]
     pub fn least(&self) -> i32 {
         i32::try_from(self.replicas - self.may_miss).unwrap_or(0).max(0)
     }
 
-    /// Returns the place of an ordinal among the wanted pods, from 0 on; `None` if it is not wanted.
+    /// Returns the zero-based index of `ordinal` among the desired pods, or `None` if the ordinal is out of range.
     #[must_use]
     pub fn place(&self, ordinal: i64) -> Option<i64> {
         Some(ordinal - self.first).filter(|place| (0..self.replicas).contains(place))
     }
 
-    /// Returns the first place that has to be available when the update takes the pod at a place. Kubernetes: without a
-    /// limit, it only waits for the pods that it has replaced, unless each pod waits for those before it.
+    /// Returns the lowest index that must be available when an update replaces the pod at `index`.
+    ///
+    /// In Kubernetes, a `Parallel` StatefulSet without `maxUnavailable` only waits for the pods that it has already
+    /// replaced.
     #[must_use]
     pub fn counts_from(&self, place: i64) -> i64 {
         if self.is_ordered || self.has_limit { 0 } else { place }
     }
 
-    /// Returns how many pods may be missing when the update takes the one at a place.
+    /// Returns how many pods may be unavailable when an update replaces the pod at `index`.
     #[must_use]
     pub fn may_miss(&self, place: i64) -> i64 {
         if place < self.partition { 0 } else { self.may_miss }

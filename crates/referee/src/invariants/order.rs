@@ -1,4 +1,5 @@
-//! A StatefulSet with `OrderedReady` makes its pods one after the other, and takes them away in the opposite order.
+//! A StatefulSet with `OrderedReady` creates its pods one at a time in ascending order, and deletes them in descending
+//! order.
 
 use std::fmt::{self, Display};
 use std::ops::Range;
@@ -17,24 +18,24 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A pod that was created or deleted out of turn.
+/// A pod that was created or deleted out of order.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
-    /// It was created, but so many pods are not wanted.
+    /// The pod's ordinal is outside the desired range.
     Unwanted { pod: String, set: String, replicas: i64 },
-    /// It was created or deleted before one with a lower ordinal was ready.
+    /// The pod was created or deleted before a pod with a lower ordinal was ready.
     BeforeReady { pod: String, was: &'static str, lower: String },
-    /// It was deleted before one with a higher ordinal.
+    /// The pod was deleted before a pod with a higher ordinal.
     BeforeHigher { pod: String, higher: String },
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Unwanted { pod, set, replicas } => write!(f, "{pod} was created, but {set} wants {replicas} pods"),
+            Self::Unwanted { pod, set, replicas } => write!(f, "{pod} was created, but {set} has {replicas} replicas"),
             Self::BeforeReady { pod, was, lower } => write!(f, "{pod} was {was} while {lower} was not ready"),
-            Self::BeforeHigher { pod, higher } => write!(f, "{pod} was deleted while {higher} was still there"),
+            Self::BeforeHigher { pod, higher } => write!(f, "{pod} was deleted while {higher} still existed"),
         }
     }
 }
@@ -55,7 +56,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// A version of the StatefulSet, with its numbers.
+/// A version of the StatefulSet and its limits.
 type Version<'a> = (&'a StatefulSet, &'a Numbers);
 
 fn created(act: &Act<'_, StatefulSet>, (set, numbers): Version<'_>, own: i64, pods: &Pods) -> Option<Violation> {
@@ -73,7 +74,7 @@ fn deleted(act: &Act<'_, StatefulSet>, (set, numbers): Version<'_>, own: i64, po
     let mut higher = pods.values().filter(|other| numbered(other).is_some_and(|ordinal| ordinal > own));
     let is_wanted = |other: &Glimpse| numbered(other).and_then(|ordinal| numbers.place(ordinal)).is_some();
     if numbers.place(own).is_none() {
-        // It is one too many: those above it go first, and the wanted ones have to be ready.
+        // This is a scale-down: higher ordinals must be deleted first, and the desired pods must be ready.
         return match higher.find(|other| !is_wanted(other)) {
             Some(higher) => Some(Violation::BeforeHigher { pod, higher: higher.name.clone() }),
             None => {
@@ -82,7 +83,7 @@ fn deleted(act: &Act<'_, StatefulSet>, (set, numbers): Version<'_>, own: i64, po
             }
         };
     }
-    // A pod that does not work is replaced out of turn.
+    // An unready pod may be replaced out of order.
     let own_pod = pods.get(act.uid).filter(|pod| pod.works() && !pod.template.is_empty())?;
     // A higher pod with the same template is outdated too.
     let higher = higher.find(|other| is_wanted(other) && other.works() && other.template == own_pod.template)?;
@@ -115,7 +116,7 @@ mod tests {
         assert_eq!(found(vec![stateful_set(3, |_| {}), ready(0), ready(1), ready(2)]), [""; 0]);
         let early = vec![stateful_set(3, |_| {}), numbered(0, unready), ready(1)];
         assert_eq!(found(early), ["db-1 was created while db-0 was not ready"]);
-        assert_eq!(found(vec![stateful_set(1, |_| {}), ready(0), ready(1)]), ["db-1 was created, but db wants 1 pods"]);
+        assert_eq!(found(vec![stateful_set(1, |_| {}), ready(0), ready(1)]), ["db-1 was created, but db has 1 replicas"]);
         let parallel = |set: &mut StatefulSet| "Parallel".clone_into(&mut set.spec.pod_management_policy);
         assert_eq!(found(vec![stateful_set(3, parallel), numbered(0, unready), ready(1)]), [""; 0]);
     }
@@ -130,12 +131,12 @@ mod tests {
             found([vec![stateful_set(3, |_| {}), ready(0), ready(1), ready(2), smaller], last].concat())
         };
         assert_eq!(with(1, vec![numbered(2, leaving)]), [""; 0]);
-        assert_eq!(with(1, vec![numbered(1, leaving)]), ["db-1 was deleted while db-2 was still there"]);
+        assert_eq!(with(1, vec![numbered(1, leaving)]), ["db-1 was deleted while db-2 still existed"]);
         // The controller knows of its own deletion, and waits until the pod is gone.
         let both = with(1, vec![numbered(2, leaving), numbered(1, leaving)]);
-        assert_eq!(both, ["db-1 was deleted while db-2 was still there"]);
+        assert_eq!(both, ["db-1 was deleted while db-2 still existed"]);
         assert_eq!(with(3, vec![numbered(2, leaving)]), [""; 0], "an update");
-        assert_eq!(with(3, vec![numbered(0, leaving)]), ["db-0 was deleted while db-1 was still there"]);
+        assert_eq!(with(3, vec![numbered(0, leaving)]), ["db-0 was deleted while db-1 still existed"]);
         assert_eq!(with(3, vec![numbered(0, unready), ready(1), numbered(0, leaving)]), [""; 0], "a failed pod");
     }
 }

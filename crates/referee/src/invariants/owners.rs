@@ -1,4 +1,4 @@
-//! In the end no object is left without its owner.
+//! In the final state, no object has outlived its owner.
 
 use std::fmt::{self, Display};
 
@@ -17,7 +17,7 @@ pub const RULE: Rule = Rule {
     scope: Scope::TheEnd,
 };
 
-/// An object that is left without its owner.
+/// An object whose owner no longer exists.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
@@ -35,7 +35,7 @@ impl Display for Violation {
     }
 }
 
-/// Finds each object without its owner in the final state.
+/// Finds each orphaned object in the final state.
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
     let mut world = history.start.clone();
     history.changes.iter().for_each(|change| drop(world.apply(change)));

@@ -1,14 +1,14 @@
-//! Which nodes the pods of a DaemonSet belong on. Decided anew, not taken from the controller: the referee must not share
-//! its mistakes.
+//! Determines the nodes on which a DaemonSet should run pods. This is computed independently, so that the referee does
+//! not share the controller's bugs.
 
 use squall_api::apps::v1::DaemonSet;
 use squall_api::core::v1::{Node, NodeSelector, NodeSelectorRequirement, NodeSelectorTerm, Pod, PodSpec, Taint};
 use squall_api::intstr::IntOrString;
 use squall_api::kinds::covers;
 
-/// The field of a node that a pod of a DaemonSet names its node by.
+/// The node field that a DaemonSet pod's affinity uses to select its node.
 const NAME: &str = "metadata.name";
-/// Taints that a DaemonSet's pods bear, whatever their template says. Kubernetes: they run on nodes in need too.
+/// The taints that DaemonSet pods always tolerate in Kubernetes, so that they also run on unhealthy nodes.
 const BORNE: [&str; 6] = [
     "node.kubernetes.io/not-ready",
     "node.kubernetes.io/unreachable",
@@ -17,10 +17,11 @@ const BORNE: [&str; 6] = [
     "node.kubernetes.io/pid-pressure",
     "node.kubernetes.io/unschedulable",
 ];
-/// Another one, which only pods in the network of their node bear.
+/// The taint that only DaemonSet pods with `hostNetwork` tolerate by default.
 const NETWORK: &str = "node.kubernetes.io/network-unavailable";
 
-/// Returns the node of a pod; before it is bound, the only one that it may go to. Empty if there is none.
+/// Returns the node of a pod or, before it is bound, the node that its affinity selects. Returns an empty string if
+/// there is none.
 pub fn node_of(pod: &Pod) -> &str {
     if !pod.spec.node_name.is_empty() {
         return &pod.spec.node_name;
@@ -30,7 +31,7 @@ pub fn node_of(pod: &Pod) -> &str {
     fields.find_map(|field| field.values.first()).map(String::as_str).unwrap_or_default()
 }
 
-/// Whether a DaemonSet wants a pod on a node.
+/// Returns whether a DaemonSet should run a pod on `node`.
 pub fn belongs_on(set: &DaemonSet, node: &Node) -> bool {
     let spec = &set.spec.template.spec;
     let is_named = spec.node_name.is_empty() || spec.node_name == node.metadata.name;
@@ -40,7 +41,7 @@ pub fn belongs_on(set: &DaemonSet, node: &Node) -> bool {
     is_named && is_selected && has_affinity && node.spec.taints.iter().all(|taint| bears(spec, taint))
 }
 
-/// Returns a number of nodes, or a share of them. Kubernetes: that of a DaemonSet is rounded up.
+/// Resolves an absolute number or a percentage of `nodes`. Kubernetes rounds percentages up for a DaemonSet.
 pub fn share(amount: &IntOrString, nodes: usize) -> usize {
     match amount.as_str().and_then(|text| text.trim_end_matches('%').parse::<usize>().ok()) {
         Some(percent) => (nodes * percent).div_ceil(100),

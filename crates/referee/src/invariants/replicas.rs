@@ -15,13 +15,13 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// One pod too many.
+/// An excess pod.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
     pod: String,
     set: String,
-    /// The number of active pods of the ReplicaSet, including this one.
+    /// The number of active pods of the ReplicaSet, including this pod.
     active: i32,
     /// The desired number of pods.
     most: i32,
@@ -30,7 +30,7 @@ pub struct Violation {
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { pod, set, active, most } = self;
-        write!(f, "{pod} was created, so {set} has {active} pods of at most {most}")
+        write!(f, "{pod} was created, so {set} has {active} pods (maximum {most})")
     }
 }
 
@@ -46,7 +46,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
         Subject::ReplicaSet(set) => {
             let by_generation = sizes.entry(set.metadata.uid.clone()).or_default();
             by_generation.insert(set.metadata.generation, set.spec.replicas.unwrap_or(1));
-            // A controller that reports a generation has seen it, and acts on no older one.
+            // A controller that reports a generation has observed it and never acts on an older one.
             by_generation.retain(|generation, _| *generation >= set.status.observed_generation);
         }
         Subject::Pod(pod) if step.previous.is_none() && step.change.fate == Fate::Stored => {
@@ -78,7 +78,7 @@ mod tests {
         let start = || vec![deployment(3, "1", "0"), generation("old", 2, 0, 1, 0), pod("a", "old"), pod("b", "old")];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![]), []);
-        assert_eq!(with(vec![pod("c", "old")]), [(5, "c was created, so old has 3 pods of at most 2".to_owned())]);
+        assert_eq!(with(vec![pod("c", "old")]), [(5, "c was created, so old has 3 pods (maximum 2)".to_owned())]);
         // The controller has not reported the smaller size yet.
         assert_eq!(with(vec![generation("old", 3, 0, 2, 1), generation("old", 1, 0, 3, 1), pod("c", "old")]), []);
         assert_eq!(with(vec![generation("old", 3, 0, 2, 1), generation("old", 1, 0, 3, 3), pod("c", "old")]).len(), 1);

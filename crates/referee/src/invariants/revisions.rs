@@ -16,13 +16,13 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A ReplicaSet that its Deployment must not have, or not under this revision.
+/// A duplicate ReplicaSet, or a ReplicaSet with an invalid revision number.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
     /// A second ReplicaSet with the same template.
     SecondOfTemplate { set: String, deployment: String, other: String },
-    /// A revision that is not above all earlier ones.
+    /// A revision number that is not higher than all earlier ones.
     Falls { set: String, revision: i64, known: i64 },
 }
 
@@ -40,7 +40,7 @@ impl Display for Violation {
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    // The highest revision that each Deployment (by uid) has used so far.
+    // The highest revision that each Deployment has used so far, by UID.
     let mut highest: BTreeMap<String, i64> = BTreeMap::new();
     for set in history.start.replica_sets() {
         if let Some(owner) = history.start.owner_of(set) {
@@ -96,7 +96,7 @@ mod tests {
         told(check(&history(subjects)))
     }
 
-    /// A ReplicaSet of the Deployment with this image and this revision.
+    /// Returns a ReplicaSet of the Deployment with this image and revision.
     fn versioned(uid: &str, image: &str, revision: i64) -> Subject {
         let Subject::ReplicaSet(mut set) = set(uid, 1, 0) else { unreachable!("it is a ReplicaSet") };
         let container = Container { image: image.to_owned(), ..Container::default() };
@@ -110,7 +110,7 @@ mod tests {
         let start = || vec![deployment(3, "1", "0"), versioned("one", "v1", 1)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![versioned("two", "v2", 2)]), []);
-        // Going back to an old version gives its ReplicaSet a new number.
+        // Rolling back to an old version gives its ReplicaSet a new revision number.
         assert_eq!(with(vec![versioned("two", "v2", 2), versioned("one", "v1", 3)]), []);
         let twice = with(vec![versioned("two", "v1", 2)]);
         assert_eq!(twice, [(3, "two was created, but kubia had one with the same template".to_owned())]);

@@ -1,7 +1,7 @@
-//! A Job counts each success once, and runs no index again that has succeeded.
+//! A Job counts each success once, and never reruns an index that has succeeded.
 //!
-//! A controller that dies between a pod's end and the Job's status leaves both behind. The next one has to tell from them
-//! what has been counted.
+//! If a controller crashes between a pod's completion and the Job's status update, its successor must work out from the
+//! pod and the status what was already counted.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -21,7 +21,7 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A success that counts twice, or one for nothing.
+/// A success that was counted twice, or an index that was rerun.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
@@ -34,7 +34,7 @@ pub enum Violation {
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Twice { job, counted, were } => write!(f, "{job} counts {counted} successes of {were}"),
+            Self::Twice { job, counted, were } => write!(f, "{job} counts {counted} successes, but only {were} occurred"),
             Self::Again { job, pod, index } => write!(f, "{pod} was created, but index {index} of {job} had succeeded"),
         }
     }
@@ -43,11 +43,11 @@ impl Display for Violation {
 /// The known successes of a Job.
 #[derive(Default)]
 struct Successes {
-    /// The number that its status had when the history began.
+    /// The number of successes in the Job's status at the start of the history.
     earlier: usize,
-    /// The pods that have succeeded since; those of an index count once.
+    /// The pods that have succeeded since then. Pods with the same index count once.
     pods: BTreeSet<String>,
-    /// The successes that its status has counted.
+    /// The successes that the Job's status has counted.
     tally: Tally,
 }
 
@@ -119,7 +119,7 @@ mod tests {
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![counts(&["a"], 0), counts(&[], 1)]), []);
         let twice = with(vec![counts(&["a"], 0), counts(&["a"], 1), counts(&[], 2)]);
-        assert_eq!(twice, [(5, "sums counts 2 successes of 1".to_owned())]);
+        assert_eq!(twice, [(5, "sums counts 2 successes, but only 1 occurred".to_owned())]);
     }
 
     #[test]
@@ -131,6 +131,6 @@ mod tests {
         assert_eq!(with(vec![worker("c", Some(2), |_| {}), worker("a", Some(0), succeeded)]), []);
         let again = with(vec![worker("c", Some(1), |_| {})]);
         assert_eq!(again, [(5, "c was created, but index 1 of sums had succeeded".to_owned())]);
-        assert_eq!(with(vec![indexes("0-2")]), [(5, "sums counts 3 successes of 2".to_owned())]);
+        assert_eq!(with(vec![indexes("0-2")]), [(5, "sums counts 3 successes, but only 2 occurred".to_owned())]);
     }
 }

@@ -1,4 +1,4 @@
-//! A CronJob has one Job for each time, whatever its controller's clock does and whoever succeeds it.
+//! A CronJob creates at most one Job for each scheduled time, despite clock jumps and leader changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
@@ -10,13 +10,13 @@ use squall_api::meta;
 use super::{Finding, Rule, Scope};
 use crate::history::{Fate, History, Subject};
 
-/// The annotation of a Job with the time that it was made for.
+/// The Job annotation that holds the scheduled time.
 const TIME: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 
 pub const RULE: Rule =
     Rule { name: "a CronJob has one Job for each time", writer: "the CronJob controller", scope: Scope::EveryWrite };
 
-/// A second Job for the same time.
+/// A second Job for the same scheduled time.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
@@ -30,12 +30,12 @@ pub struct Violation {
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { job, other, cron_job, time } = self;
-        write!(f, "{job} was created for {time}, for which {cron_job} had made {other} already")
+        write!(f, "{job} was created for {time}, but {cron_job} had already created {other} for that time")
     }
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    // The first Job for each time of a CronJob.
+    // The first Job for each CronJob and scheduled time.
     let mut made: BTreeMap<(&str, &str), &Job> = BTreeMap::new();
     for job in history.start.jobs() {
         made.extend(time_of(job).map(|time| (time, job)));
@@ -59,7 +59,8 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns the uid of a Job's CronJob, and the time that it was made for. A Job that a user has made from one has no time.
+/// Returns the UID of a Job's CronJob and the Job's scheduled time. A Job that a user created from a CronJob has no
+/// scheduled time.
 fn time_of(job: &Job) -> Option<(&str, &str)> {
     let owner = meta::controller_of(&job.metadata).filter(|owner| owner.kind == "CronJob")?;
     Some((owner.uid.as_str(), job.metadata.annotations.get(TIME)?.as_str()))
@@ -85,7 +86,7 @@ mod tests {
     fn a_second_job_for_the_same_time_is_found() {
         let found = |subjects| told(check(&history(subjects)));
         assert_eq!(found(vec![at("a", "2:00"), at("b", "3:00"), at("c", ""), at("d", "")]), []);
-        let told = "b was created for 2:00, for which nightly had made a already";
+        let told = "b was created for 2:00, but nightly had already created a for that time";
         assert_eq!(found(vec![at("a", "2:00"), at("a", "2:00"), at("b", "2:00")]), [(3, told.to_owned())]);
     }
 }

@@ -1,7 +1,8 @@
-//! The sight of a controller of pods when it decided: any state since its last plan.
+//! Computes the views that a pod controller may have had when it decided on a write: any state since its previous plan.
 //!
-//! All writes of a plan are decided by what was seen before the first of them. They name the same state of the caches, and
-//! those of the next plan another one. A plan has seen everything that the last one wrote, and no less than that state.
+//! All writes of one plan are based on what the controller observed before the first of them. These writes carry the
+//! same cache revisions, and the writes of the next plan carry different ones. A plan has observed all writes of the
+//! previous plan, and at least the cache revisions that it carries.
 
 use std::collections::BTreeMap;
 
@@ -15,21 +16,21 @@ use squall_api::metav1::v1::ObjectMeta;
 use super::placement;
 use crate::history::{Fate, History, Subject, Transition, World};
 
-/// The label of a pod with the revision of its template.
+/// The pod label that holds the revision of the pod's template.
 const TEMPLATE: &str = "controller-revision-hash";
 
-/// The parts of a pod that matter.
+/// The properties of a pod that the invariants use.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Glimpse {
     pub name: String,
-    /// Its node; before it is bound, the only one that it may go to.
+    /// The pod's node or, before it is bound, the node that its affinity selects.
     pub node: String,
-    /// The revision of its template.
+    /// The revision of the pod's template.
     pub template: String,
     pub is_ready: bool,
-    /// It was told to end.
+    /// Whether the pod has a deletion timestamp.
     pub is_leaving: bool,
-    /// It has ended.
+    /// Whether the pod has succeeded or failed.
     pub is_over: bool,
 }
 
@@ -46,41 +47,41 @@ impl Glimpse {
         }
     }
 
-    /// Whether it does its work, and was not told to end.
+    /// Returns whether the pod is ready and not terminating.
     pub fn works(&self) -> bool {
         self.is_ready && !self.is_leaving
     }
 }
 
-/// The pods of one owner, by uid.
+/// The pods of one owner, by UID.
 pub type Pods = BTreeMap<String, Glimpse>;
 
 /// The change that a controller makes to a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deed {
-    /// It creates the pod.
+    /// The controller created the pod.
     Created,
-    /// It tells the pod to end.
+    /// The controller requested the pod's deletion.
     Deleted,
 }
 
-/// A write of a controller to one of its pods.
+/// A write by a controller to one of its pods.
 pub struct Act<'a, K> {
     pub revision: u64,
     pub deed: Deed,
     pub uid: &'a str,
     pub pod: Glimpse,
-    /// The versions of the owner that the controller may have gone by.
+    /// The versions of the owner that the controller may have acted on.
     pub owners: Vec<&'a K>,
-    /// The pods as the controller may have seen them: with what it has written before, and without this write.
+    /// The views of the pods that the controller may have had. They include its earlier writes, but not this write.
     pub views: Vec<Pods>,
     /// The state after the write.
     pub world: &'a World,
 }
 
 impl<K> Act<'_, K> {
-    /// Judges the write by each version and each view that it may rest on. Returns `None` if one of them allows it, and what
-    /// the last one forbids otherwise.
+    /// Checks the write against every combination of owner version and view. Returns `None` if any combination allows
+    /// the write, and otherwise the violation for the last combination.
     pub fn forbidden<V>(&self, judge: impl Fn(&K, &Pods) -> Option<V>) -> Option<V> {
         let mut found = None;
         for owner in &self.owners {
@@ -92,7 +93,7 @@ impl<K> Act<'_, K> {
     }
 }
 
-/// A kind whose controller looks after pods itself.
+/// A kind whose controller manages pods directly.
 pub trait Owner: Clone + 'static {
     /// Returns the object if it is of this kind.
     fn of(subject: &Subject) -> Option<&Self>;
@@ -100,7 +101,7 @@ pub trait Owner: Clone + 'static {
     fn all(world: &World) -> impl Iterator<Item = &Self>;
     /// Returns the object's metadata.
     fn meta(&self) -> &ObjectMeta;
-    /// Returns the generation that its controller has reported: it goes by no older one.
+    /// Returns `status.observedGeneration`. The controller never acts on an older generation.
     fn observed(&self) -> i64;
 }
 
@@ -140,7 +141,7 @@ impl Owner for DaemonSet {
     }
 }
 
-/// Visits each write of the controller of a kind to its pods, in order.
+/// Visits, in order, each write that the controller of kind `K` made to its pods.
 pub fn acts<K: Owner>(history: &History, mut visit: impl FnMut(&Act<'_, K>)) {
     let mut sights: BTreeMap<String, Sight<K>> = BTreeMap::new();
     for owner in K::all(&history.start) {
@@ -161,7 +162,7 @@ pub fn acts<K: Owner>(history: &History, mut visit: impl FnMut(&Act<'_, K>)) {
         let Subject::Pod(pod) = &step.change.subject else { return };
         let (revision, uid) = (step.change.revision, pod.metadata.uid.as_str());
         let owner = meta::controller_of(&pod.metadata).map(|owner| owner.uid.as_str()).unwrap_or_default();
-        // It may have been released by another one.
+        // The pod may have been released by a previous owner.
         for (_, other) in sights.iter_mut().filter(|(known, other)| *known != owner && other.now.contains_key(uid)) {
             other.see(revision, uid, None);
         }
@@ -175,7 +176,7 @@ pub fn acts<K: Owner>(history: &History, mut visit: impl FnMut(&Act<'_, K>)) {
                 uid,
                 pod: Glimpse::of(pod),
                 owners: sight.versions.values().collect(),
-                // It deletes only what it has seen.
+                // A controller deletes only pods that it has observed.
                 views: sight
                     .views()
                     .into_iter()
@@ -197,18 +198,18 @@ fn deed(step: &Transition<'_>, pod: &Pod) -> Option<Deed> {
     (ends && before.metadata.deletion_timestamp.is_none()).then_some(Deed::Deleted)
 }
 
-/// One owner, and the states that its controller may have seen.
+/// Tracks one owner and the states that its controller may have observed.
 struct Sight<K> {
-    /// The versions of the owner that the controller may go by, by generation.
+    /// The versions of the owner that the controller may act on, by generation.
     versions: BTreeMap<i64, K>,
     now: Pods,
-    /// The states that the controller may have seen, each with the revision since which it was so.
+    /// The states that the controller may have observed, each with the revision at which it started.
     states: Vec<(u64, Pods)>,
-    /// The mark that the writes of the last plan share.
+    /// The election and cache revisions that identify the writes of the latest plan.
     plan: Option<(Option<Election>, Shown)>,
-    /// The last write of the last plan.
+    /// The revision of the last write of the latest plan.
     written: u64,
-    /// The writes of the last plan so far.
+    /// The writes of the latest plan so far.
     own: Vec<(Deed, String, Glimpse)>,
 }
 
@@ -224,7 +225,8 @@ impl<K: Owner> Sight<K> {
         self.versions.retain(|generation, _| *generation >= observed);
     }
 
-    /// Whether nobody but the owner's controller can have decided this write: no user, no eviction, no garbage collector.
+    /// Returns whether only the owner's controller can have made this write, rather than a user, an eviction or the
+    /// garbage collector.
     fn is_decided_by_controller(&self, step: &Transition<'_>, pod: &Pod, author: Option<&Author>) -> bool {
         let is_evicted = pod_condition(pod, "DisruptionTarget").is_some_and(|condition| condition.status == "True");
         let is_owner_leaving = self.versions.values().any(|owner| owner.meta().deletion_timestamp.is_some());
@@ -234,8 +236,8 @@ impl<K: Owner> Sight<K> {
             && !step.world.is_leaving(&pod.metadata.namespace)
     }
 
-    /// Takes note of a write before it is judged: if it begins a plan, that one has seen what the last one wrote, and as much
-    /// as it says itself.
+    /// Records a write before it is checked. If the write starts a new plan, drops the states that are older than the
+    /// previous plan's writes or than the plan's own cache revision.
     fn begin(&mut self, revision: u64, author: Option<&Author>) {
         let plan = author.and_then(|author| Some((author.elected.clone(), author.shown?)));
         if plan.is_none() || plan != self.plan {
@@ -259,7 +261,7 @@ impl<K: Owner> Sight<K> {
         self.states.push((revision, self.now.clone()));
     }
 
-    /// Returns each state that the controller may have seen, with what its plan has written since.
+    /// Returns each state that the controller may have observed, with the writes of the current plan applied.
     fn views(&self) -> Vec<Pods> {
         let with_own = |(_, pods): &(u64, Pods)| {
             let mut pods = pods.clone();
@@ -286,7 +288,7 @@ mod tests {
     use super::*;
     use crate::invariants::fixtures::{by, history, leaving, numbered, stateful_set, unready};
 
-    /// Returns how many pods were ready in each view of the last write, which deletes a pod.
+    /// Returns the number of ready pods in each view of the last write, which deletes a pod.
     fn views(authors: &[(u64, u64)]) -> Vec<usize> {
         let subjects = vec![
             stateful_set(3, |_| {}),
@@ -308,11 +310,11 @@ mod tests {
 
     #[test]
     fn a_plan_has_seen_what_the_last_one_wrote_and_no_less() {
-        // Both deletions are of one plan, which may have seen the first pod ready or not.
+        // Both deletions belong to one plan, which may or may not have seen pod 0 as ready.
         assert_eq!(views(&[(2, 1), (3, 2), (4, 3), (6, 4), (7, 4)]), [2, 1, 1]);
-        // The second plan knows the first deletion, and that pod 0 was not ready before.
+        // The second plan has observed the first deletion, and therefore also that pod 0 is not ready.
         assert_eq!(views(&[(2, 1), (3, 2), (4, 3), (6, 4), (7, 6)]), [1]);
-        // The plan says that it has seen pod 0 as it is.
+        // The plan's cache revision shows that it has observed pod 0 as not ready.
         assert_eq!(views(&[(2, 1), (3, 2), (4, 3), (6, 5), (7, 5)]), [1, 1]);
     }
 }

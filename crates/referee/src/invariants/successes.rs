@@ -1,4 +1,5 @@
-//! A Job loses no success: it lets go of a pod only when its status has taken note of it, and never counts backwards.
+//! A Job never loses a success: it releases a pod only after its status has recorded the pod, and its count never
+//! decreases.
 
 use std::fmt::{self, Display};
 
@@ -11,17 +12,17 @@ use super::tally::{Tally, index};
 use super::{Finding, Rule, Scope};
 use crate::history::{Fate, History, Subject, Transition};
 
-/// The finalizer by which a Job holds a pod until it has counted it.
+/// The finalizer that keeps a pod until its Job has counted it.
 const TRACKING: &str = "batch.kubernetes.io/job-tracking";
 
 pub const RULE: Rule =
     Rule { name: "a Job loses no success of its pods", writer: "the Job controller", scope: Scope::EveryWrite };
 
-/// A success that is not counted any more.
+/// A success that was lost.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Violation {
-    /// A pod was let go before it was counted.
+    /// A pod's finalizer was removed before the pod was counted.
     Uncounted { job: String, pod: String },
     /// The status counts fewer successes than before.
     Fewer { job: String, before: usize, now: usize },
@@ -30,8 +31,8 @@ pub enum Violation {
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Uncounted { job, pod } => write!(f, "{pod} had succeeded, but was let go before {job} counted it"),
-            Self::Fewer { job, before, now } => write!(f, "{job} counts {now} successes, and had counted {before}"),
+            Self::Uncounted { job, pod } => write!(f, "{pod} had succeeded, but was released before {job} counted it"),
+            Self::Fewer { job, before, now } => write!(f, "{job} counts {now} successes, but previously counted {before}"),
         }
     }
 }
@@ -52,7 +53,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
 }
 
 fn fewer(old: &Job, new: &Job) -> Option<Violation> {
-    // Whoever wants fewer completions gives up the indexes above.
+    // Lowering `completions` drops the indexes above the new limit.
     let is_same = old.spec.completions == new.spec.completions;
     let (before, now) = (Tally::of(old).count(), Tally::of(new).count());
     (is_same && now < before).then(|| Violation::Fewer { job: new.metadata.name.clone(), before, now })
@@ -71,8 +72,8 @@ fn uncounted(step: &Transition<'_>, before: &Pod, pod: &Pod) -> Option<Violation
     Some(Violation::Uncounted { job: job.metadata.name.clone(), pod: before.metadata.name.clone() })
 }
 
-/// Whether a pod that succeeded is rightly no success: it was told to end before, it has no wanted index, or nobody counts
-/// any more.
+/// Returns whether a succeeded pod may be released uncounted: the Job has finished or is being deleted, the pod was
+/// terminated early or counted as failed, or its index is out of range.
 fn counts_otherwise(job: &Job, pod: &Pod) -> bool {
     let is = |kind: &str| job.status.conditions.iter().any(|one| one.r#type == kind && one.status == "True");
     let as_failed = job.status.uncounted_terminated_pods.as_ref();
@@ -90,7 +91,7 @@ mod tests {
     use super::*;
     use crate::invariants::fixtures::{history, job, told, worker};
 
-    /// A pod that has succeeded, and that its Job holds or has let go.
+    /// Returns a succeeded pod, with or without the tracking finalizer.
     fn ended(index: Option<i64>, is_held: bool) -> Subject {
         worker("a", index, |pod| {
             "Succeeded".clone_into(&mut pod.status.phase);
@@ -110,7 +111,7 @@ mod tests {
     #[test]
     fn a_pod_that_is_let_go_before_it_is_counted_is_found() {
         let found = |subjects| told(check(&history(subjects)));
-        let told = "a had succeeded, but was let go before sums counted it";
+        let told = "a had succeeded, but was released before sums counted it";
         let start = || vec![counts("", "", 0), ended(None, true)];
         let with = |more: Vec<Subject>| found(start().into_iter().chain(more).collect());
         assert_eq!(with(vec![ended(None, false)]), [(3, told.to_owned())]);
@@ -122,6 +123,6 @@ mod tests {
     #[test]
     fn a_status_that_counts_backwards_is_found() {
         let found = told(check(&history(vec![counts("a", "", 2), counts("", "", 3), counts("", "", 2)])));
-        assert_eq!(found, [(3, "sums counts 2 successes, and had counted 3".to_owned())]);
+        assert_eq!(found, [(3, "sums counts 2 successes, but previously counted 3".to_owned())]);
     }
 }

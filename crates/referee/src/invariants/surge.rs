@@ -1,4 +1,4 @@
-//! A rollout never asks for more pods than `replicas + maxSurge`.
+//! A rollout never requests more pods than `replicas + maxSurge`.
 
 use std::collections::BTreeMap;
 use std::fmt::{self, Display};
@@ -15,7 +15,7 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A scale-up beyond the surge.
+/// A scale-up that exceeds the surge limit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
@@ -24,7 +24,7 @@ pub struct Violation {
     from: i32,
     to: i32,
     deployment: String,
-    /// The desired pods of all ReplicaSets of the Deployment.
+    /// The total desired pods of all ReplicaSets of the Deployment.
     total: i32,
     /// The allowed maximum.
     most: i32,
@@ -33,12 +33,12 @@ pub struct Violation {
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { set, from, to, deployment, total, most } = self;
-        write!(f, "{set} was scaled from {from} to {to}, so that {deployment} asks for {total} of at most {most} pods")
+        write!(f, "{set} was scaled from {from} to {to}, so {deployment} requests {total} pods (maximum {most})")
     }
 }
 
 pub fn check(history: &History) -> Vec<Finding<Violation>> {
-    // For each Deployment, the most that any version of it has allowed since the last write to its ReplicaSets.
+    // For each Deployment, the highest limit of any of its versions since the last write to its ReplicaSets.
     let mut allowed: BTreeMap<String, i32> = BTreeMap::new();
     for deployment in history.start.deployments() {
         allowed.insert(deployment.metadata.uid.clone(), Limits::of(deployment).most);
@@ -92,7 +92,7 @@ mod tests {
         let too_many = with(vec![set("new", 2, 0)]);
         assert_eq!(
             too_many,
-            [(3, "new was scaled from 0 to 2, so that kubia asks for 5 of at most 4 pods".to_owned())]
+            [(3, "new was scaled from 0 to 2, so kubia requests 5 pods (maximum 4)".to_owned())]
         );
         assert_eq!(with(vec![set("new", 1, 0), set("old", 2, 3), set("new", 2, 1)]), []);
         assert_eq!(with(vec![set("new", 1, 0), set("new", 2, 1)]).len(), 1);
@@ -100,7 +100,8 @@ mod tests {
 
     #[test]
     fn a_controller_may_be_late_but_not_later_than_its_own_write() {
-        // It may not have seen that 6 became 3 when it scales to 6; after that write it must have.
+        // The controller may not have seen the change from 6 to 3 replicas at its first write, but must have seen it
+        // afterwards.
         let late = vec![deployment(6, "0", "1"), set("old", 3, 3), deployment(3, "0", "1"), set("new", 3, 0)];
         assert_eq!(found(late.clone()), []);
         let later = late.into_iter().chain([set("new", 2, 0), set("new", 3, 0)]).collect();

@@ -1,20 +1,20 @@
-//! The successes that the status of a Job counts, read anew from its texts and numbers.
+//! Reads the successes that a Job's status counts, independently of the Job controller's code.
 
 use std::ops::RangeInclusive;
 
 use squall_api::batch::v1::Job;
 use squall_api::core::v1::Pod;
 
-/// The annotation of a pod with its index in its Job.
+/// The pod annotation that holds the completion index.
 const INDEX: &str = "batch.kubernetes.io/job-completion-index";
 
 /// The successes that a Job's status counts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// The number of pods; those of a Job with indexes count by their indexes.
+    /// The number of succeeded pods. It is 0 for an indexed Job, which is counted by `indexes`.
     number: usize,
     indexes: Vec<RangeInclusive<i64>>,
-    /// The uids of pods that are in no number yet.
+    /// The UIDs of the succeeded pods in `uncountedTerminatedPods`.
     uncounted: Vec<String>,
 }
 
@@ -27,29 +27,29 @@ impl Tally {
         Self { number, indexes, uncounted: uncounted.unwrap_or_default() }
     }
 
-    /// Returns how many successes it counts.
+    /// Returns the total number of successes.
     pub fn count(&self) -> usize {
         let of = |range: &RangeInclusive<i64>| usize::try_from(range.end() - range.start() + 1).unwrap_or(0);
         self.number + self.uncounted.len() + self.indexes.iter().map(of).sum::<usize>()
     }
 
-    /// Whether it counts an index.
+    /// Returns whether `index` is recorded as completed.
     pub fn has(&self, index: i64) -> bool {
         self.indexes.iter().any(|range| range.contains(&index))
     }
 
-    /// Whether it has taken note of a pod that succeeded.
+    /// Returns whether the status has recorded this succeeded pod.
     pub fn knows(&self, pod: &Pod) -> bool {
         self.uncounted.contains(&pod.metadata.uid) || index(pod).is_some_and(|index| self.has(index))
     }
 }
 
-/// Returns the index of a pod, if its Job has indexes.
+/// Returns the completion index of a pod, if its Job is indexed.
 pub fn index(pod: &Pod) -> Option<i64> {
     pod.metadata.annotations.get(INDEX)?.parse().ok()
 }
 
-/// Reads indexes as Kubernetes writes them: `1,3-5`.
+/// Parses indexes in the Kubernetes format, such as `1,3-5`.
 fn ranges(text: &str) -> Vec<RangeInclusive<i64>> {
     let range = |part: &str| -> Option<RangeInclusive<i64>> {
         let (from, to) = part.split_once('-').unwrap_or((part, part));

@@ -1,4 +1,4 @@
-//! A StatefulSet never replaces so many pods at once that more are missing than its update allows.
+//! A StatefulSet never makes more pods unavailable than its update strategy allows.
 
 use std::fmt::{self, Display};
 
@@ -16,22 +16,22 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A pod that was deleted while too many others were missing.
+/// A pod that was deleted while too many other pods were unavailable.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
     pod: String,
     set: String,
-    /// The number of wanted pods that are not ready, with this one.
+    /// The number of desired pods that are not ready, including this pod.
     missing: i64,
-    /// The number that the update allows.
+    /// The maximum that the update strategy allows.
     most: i64,
 }
 
 impl Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { pod, set, missing, most } = self;
-        write!(f, "{pod} was deleted while it was ready, so that {set} misses {missing} of at most {most} pods")
+        write!(f, "{pod} was deleted while it was ready, so {set} has {missing} unavailable pods (maximum {most})")
     }
 }
 
@@ -47,11 +47,11 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Returns what is wrong with a deletion by one version of the StatefulSet and one view of its pods.
+/// Checks a pod deletion against one version of the StatefulSet and one view of its pods.
 fn too_many(act: &Act<'_, StatefulSet>, set: &StatefulSet, pods: &Pods) -> Option<Violation> {
     let (numbers, name) = (Numbers::of(set), &set.metadata.name);
     let place = |pod: &str| numbers.place(ordinal(name, pod)?);
-    // A pod that is not wanted any more goes, and one that does not work costs nothing.
+    // Deleting a surplus pod or an unready pod does not reduce availability.
     let own = place(&act.pod.name).filter(|_| pods.get(act.uid).is_some_and(|pod| pod.works()))?;
     let first = numbers.counts_from(own);
     let counts = |name: &str| place(name).is_some_and(|place| place >= first);
@@ -76,9 +76,9 @@ mod tests {
     fn a_second_pod_that_is_taken_before_the_first_is_back_is_found() {
         assert_eq!(found(vec![numbered(2, leaving)]), []);
         let twice = found(vec![numbered(2, leaving), numbered(1, leaving)]);
-        let told = "db-1 was deleted while it was ready, so that db misses 2 of at most 1 pods";
+        let told = "db-1 was deleted while it was ready, so db has 2 unavailable pods (maximum 1)";
         assert_eq!(twice, [(6, told.to_owned())]);
-        assert_eq!(found(vec![numbered(0, unready), numbered(2, leaving)]), [], "it may not have seen that");
+        assert_eq!(found(vec![numbered(0, unready), numbered(2, leaving)]), [], "the controller's cache may be stale");
         assert_eq!(found(vec![numbered(0, unready), numbered(2, leaving), numbered(1, leaving)]).len(), 1);
     }
 
@@ -87,7 +87,7 @@ mod tests {
         let parallel = stateful_set(3, |set| "Parallel".clone_into(&mut set.spec.pod_management_policy));
         let pods = [numbered(0, unready), numbered(1, |_| {}), numbered(2, |_| {}), numbered(2, leaving)];
         let found_in_parallel = told(check(&history([parallel].into_iter().chain(pods).collect())));
-        assert_eq!(found_in_parallel, [], "it only waits for the pods that it has replaced");
+        assert_eq!(found_in_parallel, [], "a parallel update only waits for replaced pods");
         assert_eq!(found(vec![numbered(2, leaving), numbered(1, unready), numbered(1, leaving)]), []);
         let smaller = stateful_set(1, |set| set.metadata.generation = 2);
         assert_eq!(found(vec![smaller, numbered(2, leaving), numbered(1, leaving)]), []);

@@ -1,7 +1,8 @@
-//! A volume with `ReadWriteOnce` is held by the pods of one node, and one with `ReadWriteOncePod` by one pod.
+//! A `ReadWriteOnce` volume is used by the pods of only one node, and a `ReadWriteOncePod` volume by only one pod.
 //!
-//! A pod holds its volumes from the start of its first container until it has ended. Only volumes that were made for their
-//! claims count: an administrator may have made one that every node reaches whatever its modes say.
+//! A pod holds its volumes from the start of its first container until the pod has terminated. `ReadWriteOnce` is only
+//! checked for dynamically provisioned volumes, because a manually created volume may be reachable from every node
+//! regardless of its access modes.
 
 use std::fmt::{self, Display};
 
@@ -13,13 +14,13 @@ use squall_api::kinds::is_pod_terminal;
 use super::{Finding, Rule, Scope};
 use crate::history::{Fate, History, Subject, World};
 
-/// Modes that allow a volume on several nodes.
+/// The access modes that allow a volume on several nodes.
 const SHARED: [&str; 2] = ["ReadWriteMany", "ReadOnlyMany"];
 const ONE_POD: &str = "ReadWriteOncePod";
-/// The annotations of a claim with who makes its volume.
+/// The claim annotations that name the provisioner of the volume.
 const MADE_BY: [&str; 2] =
     ["volume.kubernetes.io/storage-provisioner", "volume.beta.kubernetes.io/storage-provisioner"];
-/// Keeps volumes in folders of a node.
+/// The provisioner that stores volumes in directories on a node.
 const LOCAL: &str = "rancher.io/local-path";
 
 pub const RULE: Rule = Rule {
@@ -28,14 +29,14 @@ pub const RULE: Rule = Rule {
     scope: Scope::EveryWrite,
 };
 
-/// A pod that runs with a volume of another one.
+/// A pod that runs with a volume that another pod holds.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Violation {
     pod: String,
     node: String,
     claim: String,
-    /// The pod that held the volume before.
+    /// The pod that already held the volume.
     other: String,
     other_node: String,
     mode: &'static str,
@@ -63,7 +64,7 @@ pub fn check(history: &History) -> Vec<Finding<Violation>> {
     findings
 }
 
-/// Whether a pod has begun to run and has not ended.
+/// Returns whether a pod has started and has not terminated.
 fn holds(pod: &Pod) -> bool {
     let mut statuses = pod.status.init_container_statuses.iter().chain(&pod.status.container_statuses);
     let has_begun = statuses.any(|status| status.state.running.is_some() || status.state.terminated.is_some());
@@ -81,7 +82,7 @@ fn claims(pod: &Pod) -> impl Iterator<Item = String> {
     pod.spec.volumes.iter().filter_map(name)
 }
 
-/// Returns what is wrong if a pod holds a claim that others hold too.
+/// Returns the violation if another pod holds the claim `name` in conflict with `pod`.
 fn taken(world: &World, pod: &Pod, name: &str) -> Option<Violation> {
     let namespace = &pod.metadata.namespace;
     let is_meant =

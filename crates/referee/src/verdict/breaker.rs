@@ -1,9 +1,11 @@
-//! Finds the cause of a lost request: the pod that answered badly, a node that died, a link that was cut, a
-//! process that was frozen, a pod that ended too early, or the user's own step.
+//! Finds the cause of a failed request: a pod that returned an error, a stopped node, a cut link, a frozen process, a
+//! pod that exited too early, or a user step.
 //!
-//! An error tells one of three stories. An answer names its pod. Silence comes from a frozen process or a cut link. A
-//! connection is refused or reset by whoever has ended: then a fault of a node that had endpoints comes before a pod that
-//! ended in the same seconds.
+//! The client's error determines the candidates:
+//! - An error response identifies its pod.
+//! - A timeout comes from a frozen process or a cut link.
+//! - A refused or reset connection comes from something that stopped. A fault on a node with endpoints takes precedence
+//!   over a pod that exited at about the same time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -16,25 +18,26 @@ use super::outage::Outage;
 use crate::evidence::{ArmRecord, Breaker, FailedRequest, FaultRecord, Harm};
 use crate::history::History;
 
-/// How long a node takes to hear that an endpoint is gone, when no fault delays the news.
+/// How long a node takes to learn that an endpoint was removed, when no fault delays it.
 const NEWS: Duration = Duration::from_secs(1);
-/// How long nodes may go on sending requests to a pod that has ended, on a slow machine.
+/// How long nodes on a slow machine may keep routing requests to a pod that has exited.
 const LISTED: Duration = Duration::from_secs(3);
-/// How long after it became an endpoint a pod may still be starting.
+/// How long a pod may still be starting after it became an endpoint.
 const STARTING: Duration = Duration::from_secs(30);
-/// How long before the recorder saw it a pod may have ended: its kubelet reports that with its next status.
+/// How long before the recorder sees it a pod may have exited. The kubelet reports the exit with its next status
+/// update.
 const UNREPORTED: Duration = Duration::from_secs(1);
-/// How long a node takes to die: the connections that it forwards break at that moment.
+/// How long a node takes to stop. The connections that it forwards break during this time.
 const MOMENT: Duration = Duration::from_millis(200);
 
-/// How a client lost its request.
+/// How a request failed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Loss {
-    /// It got an answer, but a bad one.
+    /// The client received an error response.
     Answered,
-    /// It got none in time.
+    /// The client received no response in time.
     Silent,
-    /// Nobody listened, or the connection ended before the answer.
+    /// The connection was refused, or closed before the response.
     Broken,
 }
 
@@ -48,7 +51,7 @@ impl Loss {
     }
 }
 
-/// Everything that may have broken the connections of an arm's clients.
+/// The possible causes of the failed requests of one arm.
 pub struct Suspects<'a> {
     arm: &'a ArmRecord,
     faults: &'a [FaultRecord],
@@ -58,14 +61,14 @@ pub struct Suspects<'a> {
     lives: Vec<Life>,
 }
 
-/// The cause of a lost request.
+/// The cause of a failed request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Cause {
-    /// The cause in words.
+    /// A description of the cause.
     pub text: String,
-    /// The sort of cause.
+    /// The category of the cause.
     pub breaker: Breaker,
-    /// Nothing but a late process is needed for it, so that a busy machine may be the real cause.
+    /// Whether a delayed process is enough to explain the failure, so that an overloaded machine may be the real cause.
     pub may_be_lateness: bool,
 }
 
@@ -80,7 +83,7 @@ impl Cause {
 }
 
 impl<'a> Suspects<'a> {
-    /// Collects what the history says of an arm.
+    /// Collects the possible causes for an arm from the history.
     pub fn of(arm: &'a ArmRecord, faults: &'a [FaultRecord], outages: &'a [Outage], history: &History) -> Self {
         let service = arm.loaded.as_ref().map_or("", |loaded| loaded.service.as_str());
         Self {
@@ -93,7 +96,7 @@ impl<'a> Suspects<'a> {
         }
     }
 
-    /// Returns what broke the connection of a request.
+    /// Returns the cause of a failed request.
     pub fn breaker(&self, failure: &FailedRequest) -> Cause {
         let during = (failure.at, failure.at + failure.took);
         let found = match Loss::of(&failure.error) {
@@ -111,18 +114,18 @@ impl<'a> Suspects<'a> {
         })
     }
 
-    /// A time without a ready endpoint. Nodes hear a little later that it is over.
+    /// Returns the outage during which the request failed, if any. Nodes learn of the end of an outage slightly later.
     fn gap(&self, (from, to): Span) -> Option<Cause> {
         let outage = self.outages.iter().find(|outage| outage.from <= to && from <= outage.to + NEWS)?;
         let text = format!("a gap in which {} had no ready endpoint, caused by {}", outage.service, outage.charged_to);
         Some(Cause::certain(Breaker::Gap, text))
     }
 
-    /// Why the pod did not answer that got the request. Nodes note which one it was.
+    /// Returns the cause if a node recorded which pod received the request.
     fn known_pod(&self, failure: &FailedRequest, during: Span) -> Option<Cause> {
         let life = lives::at(&self.lives, &failure.pod_ip?.to_string(), during.1)?;
         let broke_it = |fault: &FaultRecord| match &fault.harm {
-            // A pod that came after the node was back has its own reasons.
+            // A pod that started after the node recovered was not affected by the fault.
             Harm::Ends(nodes) | Harm::Restarts(nodes) => nodes.contains(&life.node) && life.from <= fault.over(),
             Harm::Resets(_) => true,
             Harm::ControlPlane | Harm::Silences(_) | Harm::Deafens(_) => false,
@@ -135,7 +138,7 @@ impl<'a> Suspects<'a> {
         let early = || {
             Cause::certain(Breaker::EarlyStart, format!("the pod {}, which got requests before it listened", life.pod))
         };
-        // Nobody had told it to end yet, and it had only begun: one that has never listened may go soon, too.
+        // The pod was new and not yet terminating. A pod that never listened may also be deleted soon afterwards.
         if starts && life.leaving.is_some_and(|leaving| during.1 < leaving) {
             return Some(early());
         }
@@ -145,7 +148,7 @@ impl<'a> Suspects<'a> {
         }
         let pod = &life.pod;
         if life.was_down(during) {
-            return Some(Cause::certain(Breaker::Crash, format!("the pod {pod}, whose program had ended")));
+            return Some(Cause::certain(Breaker::Crash, format!("the pod {pod}, whose program had exited")));
         }
         starts.then(early)
     }
@@ -154,7 +157,7 @@ impl<'a> Suspects<'a> {
         latest(self.faults, during, |fault| matches!(fault.harm, Harm::Silences(_)))
     }
 
-    /// A fault that ended a node, while nodes still sent requests to its pods or through it.
+    /// Returns a fault that stopped a node while requests were still routed to its pods or through it.
     fn dead_node(&self, during: Span) -> Option<&FaultRecord> {
         let (from, to) = during;
         let ends = |fault: &FaultRecord| match &fault.harm {
@@ -168,7 +171,7 @@ impl<'a> Suspects<'a> {
         latest(self.faults, during, ends)
     }
 
-    /// Whether nodes sent requests to pods on some nodes. Pods that were listed after `healed` are well again.
+    /// Returns whether requests were routed to pods on `nodes`. Pods that became endpoints after `healed` are healthy.
     fn sent_to(&self, nodes: &BTreeSet<String>, (from, to): Span, healed: Duration) -> bool {
         self.listings.iter().any(|listing| {
             let in_time = listing.from <= to.min(healed) && from <= listing.until.saturating_add(NEWS);
@@ -176,15 +179,15 @@ impl<'a> Suspects<'a> {
         })
     }
 
-    /// A pod that had ended, though nodes still sent it requests: it went too early, or a fault kept the news from them. `pod` is its
-    /// name, if that is known.
+    /// Returns the cause if a pod had exited while nodes still routed requests to it. Either the pod exited too early,
+    /// or a fault delayed the endpoint update. `pod` is the pod's name, if known.
     fn ended_pod(&self, during: Span, pod: Option<&str>) -> Option<Cause> {
         let (from, to) = during;
         let is_it = |ending: &&Ending| pod.is_none_or(|pod| pod == ending.pod);
         let too_early = |patience: Duration| {
             let near = self.ended_before(to).filter(is_it).filter(|ending| from <= ending.known + patience);
             let ending = near.max_by_key(|ending| ending.at)?;
-            // A pod that ends at once loses requests without a late node.
+            // A pod that exits immediately fails requests even if no node is delayed.
             let may_be_lateness = ending.at > ending.known + NEWS;
             Some(Cause { text: ended_early(&ending.pod), breaker: Breaker::EarlyEnd, may_be_lateness })
         };
@@ -194,14 +197,14 @@ impl<'a> Suspects<'a> {
         too_early(NEWS).or_else(hidden).or_else(|| too_early(LISTED))
     }
 
-    /// The pods that had ended by some time, of those that were sent requests.
+    /// Returns the pods that had been endpoints and had exited by the time `to`.
     fn ended_before(&self, to: Duration) -> impl Iterator<Item = &Ending> {
         let was_listed =
             move |ending: &Ending| self.listings.iter().any(|listing| listing.pod == ending.pod && listing.from <= to);
         self.endings.iter().filter(move |ending| ending.at <= to + UNREPORTED && was_listed(ending))
     }
 
-    /// Whether a fault kept nodes from hearing of an end until a request was lost.
+    /// Returns whether `fault` kept nodes from learning of a pod's exit until a request failed at `failed_at`.
     fn hid(&self, fault: &FaultRecord, ending: &Ending, lost: Duration) -> bool {
         let meanwhile = fault.from <= ending.at && ending.known <= fault.to;
         let stayed_listed = |listing: &Listing| {
@@ -218,15 +221,16 @@ impl<'a> Suspects<'a> {
 }
 
 fn ended_early(pod: &str) -> String {
-    format!("the pod {pod}, which ended while nodes still sent it requests")
+    format!("the pod {pod}, which exited while nodes still sent it requests")
 }
 
-/// The pod that gave an answer. The simulated images name themselves in it: `... This is pod kubia-x`.
+/// Describes the pod that returned an error. Simulated images include their pod name in the response: `... This is pod
+/// kubia-x`.
 fn answered(error: &str) -> String {
     let name = error.split_once("pod ").and_then(|(_, rest)| rest.split_whitespace().next());
     match name {
-        Some(name) => format!("the pod {name}, which answered with an error"),
-        None => "a pod that answered with an error".to_owned(),
+        Some(name) => format!("the pod {name}, which responded with an error"),
+        None => "a pod that responded with an error".to_owned(),
     }
 }
 
@@ -240,7 +244,7 @@ mod tests {
     const REFUSED: &str = "connection reset by peer";
     const SILENT: &str = "no answer within 5s";
 
-    /// Pods on three nodes from the first second on, and what happens then.
+    /// Returns a history with pods on three nodes from the first second, followed by the changes in `then`.
     fn rollout(then: Vec<(u64, Subject)>) -> History {
         let pods = [("a", "node-0"), ("b", "node-1"), ("c", "node-2")];
         let mut stored: Vec<_> = pods.iter().map(|(name, node)| (500, pod(name, node, Is::Running))).collect();
@@ -249,7 +253,7 @@ mod tests {
         history(stored)
     }
 
-    /// The pod `a` leaves after 10 s and ends at once; its endpoint goes a little later.
+    /// Pod `a` is deleted at 10 s and exits almost immediately.
     fn too_early() -> Vec<(u64, Subject)> {
         vec![
             (10_000, pod("a", "node-0", Is::Leaving)),
@@ -258,7 +262,7 @@ mod tests {
         ]
     }
 
-    /// The pod `a` leaves after 10 s, and serves for another 5 s, as it should.
+    /// Pod `a` is deleted at 10 s and keeps serving for another 5 s.
     fn in_time() -> Vec<(u64, Subject)> {
         vec![
             (10_000, pod("a", "node-0", Is::Leaving)),
@@ -267,7 +271,7 @@ mod tests {
         ]
     }
 
-    /// No service has endpoints from 10 s to 12 s.
+    /// The Service has no endpoints from 10 s to 12 s.
     fn gone() -> Vec<(u64, Subject)> {
         vec![(10_000, ready(&[])), (12_000, ready(&[("b", "node-1")]))]
     }
@@ -284,7 +288,7 @@ mod tests {
         Suspects::of(&arm, faults, &outages, history).breaker(&failure).text
     }
 
-    /// Each cause alone, and beside something that happens in the same seconds and is innocent.
+    /// Tests each cause alone, and together with an unrelated event at about the same time.
     #[test]
     fn a_lost_request_is_charged_to_what_broke_its_connection() {
         let apiserver = || fault("follower", (9, 19), Harm::ControlPlane);
@@ -294,9 +298,9 @@ mod tests {
         let bad = "HTTP 500 Internal Server Error: no! This is pod b";
         let step = "the step \"ctl set image deployment web web=web:v2\"";
         let gap = format!("a gap in which web had no ready endpoint, caused by {step}");
-        let (ended, answered) = ("the pod a, which ended while", "the pod b, which answered with an error");
+        let (ended, answered) = ("the pod a, which exited while", "the pod b, which responded with an error");
         for (case, then, faults, at, error, cause) in [
-            ("a bad answer", vec![], vec![], 10_200, bad, answered),
+            ("an error response", vec![], vec![], 10_200, bad, answered),
             ("and a dead node", too_early(), vec![kill("node-1")], 10_200, bad, answered),
             ("a dead node", vec![], vec![kill("node-1")], 12_000, REFUSED, "the fault kill"),
             ("and a pod that ended in time", in_time(), vec![kill("node-1")], 15_100, REFUSED, "the fault kill"),
@@ -309,7 +313,7 @@ mod tests {
             ("and a pod that ended too early", too_early(), vec![pause], 10_400, SILENT, "the fault pause"),
             ("a cut link", vec![], vec![cut.clone()], 10_400, REFUSED, "the fault cut"),
             ("and a pod that ended in time", in_time(), vec![cut], 15_100, REFUSED, "the fault cut"),
-            ("nodes that hear nothing", in_time(), vec![deaf()], 15_100, REFUSED, "the fault hold"),
+            ("nodes with stale endpoints", in_time(), vec![deaf()], 15_100, REFUSED, "the fault hold"),
             ("and a dead apiserver", in_time(), vec![apiserver(), deaf()], 15_100, REFUSED, "the fault hold"),
             ("the user", vec![], vec![], 10_400, REFUSED, step),
             ("and a dead apiserver", in_time(), vec![apiserver()], 15_100, REFUSED, step),
@@ -321,7 +325,7 @@ mod tests {
         }
     }
 
-    /// A node has noted which pod got the request: `a` has ended, `b` serves, `c` is new or has crashed.
+    /// A node has recorded which pod received the request: `a` has exited, and `c` is new or has crashed.
     #[test]
     fn a_pod_that_is_known_is_charged_with_its_own_state_alone() {
         let addressed = |name: &str, node: &str, is: Is| {
@@ -336,12 +340,12 @@ mod tests {
             (10_000, addressed("a", "node-0", Is::Leaving)),
             (10_200, addressed("a", "node-0", Is::Ended)),
         ];
-        let (leaving, starting) = ("the pod a, which ended while", "the pod c, which got requests before it listened");
+        let (leaving, starting) = ("the pod a, which exited while", "the pod c, which got requests before it listened");
         let crash = (10_100, addressed("c", "node-2", Is::Ended));
         for (pod, crashes, faults, cause) in [
             ("a", false, vec![], leaving),
             ("c", false, vec![], starting),
-            ("c", true, vec![], "the pod c, whose program had ended"),
+            ("c", true, vec![], "the pod c, whose program had exited"),
             ("c", true, vec![kill("node-2")], "the fault kill"),
             ("c", false, vec![kill("node-0")], starting),
         ] {
@@ -373,7 +377,7 @@ mod tests {
     #[test]
     fn an_answer_names_its_pod_if_it_can() {
         let error = "HTTP 500 Internal Server Error: Some internal error has occurred! This is pod kubia-x";
-        assert_eq!(answered(error), "the pod kubia-x, which answered with an error");
-        assert_eq!(answered("HTTP 500 Internal Server Error: no"), "a pod that answered with an error");
+        assert_eq!(answered(error), "the pod kubia-x, which responded with an error");
+        assert_eq!(answered("HTTP 500 Internal Server Error: no"), "a pod that responded with an error");
     }
 }

@@ -1,4 +1,5 @@
-//! The likeliest cause of a loss: a fault that was in force where it happened, or the last step of the user.
+//! Finds the most likely cause of lost pods or requests: a fault that was active on the affected nodes, or the user's
+//! last step.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,7 +8,7 @@ use crate::evidence::{ArmRecord, FaultRecord, StepRecord};
 
 /// How long after its end a fault may still cause failures.
 const AFTERMATH: Duration = Duration::from_secs(3);
-/// Verbs of `ctl` that change nothing.
+/// The `squall` commands that change nothing.
 const READERS: [&str; 14] = [
     "api-resources",
     "api-versions",
@@ -25,24 +26,24 @@ const READERS: [&str; 14] = [
     "why",
 ];
 
-/// A span of time, from its beginning to its end.
+/// A period of time, as start and end.
 pub type Span = (Duration, Duration);
 
-/// Returns the cause of a loss of pods on these nodes. A fault that broke all of the nodes comes first: the scenario meant
-/// it to do harm.
+/// Returns the cause of losing pods on `nodes`. A fault that affected all of these nodes takes precedence, because the
+/// scenario intended it to do harm.
 pub fn of(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span, nodes: &BTreeSet<String>) -> String {
     let broke_them = |fault: &FaultRecord| fault.harm.nodes().is_some_and(|broken| nodes.is_subset(broken));
     latest(faults, during, broke_them).map_or_else(|| elsewhere(arm, faults, during), named)
 }
 
-/// Returns the cause of a loss that no fault of its nodes explains: what the user did last, or else any fault.
+/// Returns the cause when no node fault applies: the user's last change, or else any active fault.
 pub fn elsewhere(arm: Option<&ArmRecord>, faults: &[FaultRecord], during: Span) -> String {
     let step = arm.and_then(|arm| step(&arm.steps, during));
     let fault = || latest(faults, during, |_| true).map(named);
     step.or_else(fault).unwrap_or_else(|| "an unknown cause".to_owned())
 }
 
-/// Returns the fault of some sort that was in force at a time, or shortly before. The one that began last is the likeliest.
+/// Returns the most recently injected fault that matches `predicate` and was active during the span or shortly before.
 pub fn latest(
     faults: &[FaultRecord],
     (from, to): Span,
@@ -55,18 +56,18 @@ pub fn latest(
     faults.iter().filter(in_force).filter(|fault| is_meant(fault)).max_by_key(|fault| fault.from)
 }
 
-/// The name of a fault as a cause.
+/// Describes a fault as a cause.
 pub fn named(fault: &FaultRecord) -> String {
     format!("the fault {} ({})", fault.name, fault.text)
 }
 
-/// Returns the last change that a user made before the end of a span: it works on until the next one.
+/// Describes the user's last change before the end of the span. A change stays the likely cause until the next one.
 fn step(steps: &[StepRecord], (_, to): Span) -> Option<String> {
     let step = steps.iter().filter(|step| changes(&step.text) && step.from <= to).max_by_key(|step| step.from)?;
     Some(format!("the step \"{}\"", step.text))
 }
 
-/// Whether a step is a command that changes something.
+/// Returns whether the step with this text changes the cluster.
 fn changes(text: &str) -> bool {
     let mut words = text.split_whitespace();
     match (words.next(), words.next(), words.next()) {
@@ -117,7 +118,7 @@ mod tests {
     fn a_fault_that_never_began_caused_nothing() {
         let never = FaultRecord {
             victims: Vec::new(),
-            receipt: Receipt { bit: false, failed: false, text: "its moment never came".to_owned() },
+            receipt: Receipt { bit: false, failed: false, text: "the arm finished before the fault was due".to_owned() },
             ..fault("cut", (5, 5), Harm::ControlPlane)
         };
         assert_eq!(elsewhere(None, &[never], (seconds(5), seconds(6))), "an unknown cause");

@@ -1,4 +1,4 @@
-//! Charges each failed request to its cause, and sums the requests up by it.
+//! Attributes each failed request to a cause, and summarizes the failures by cause.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use super::outage::Outage;
 use crate::evidence::{ArmRecord, FailedRequest, FaultRecord, Requests};
 use crate::history::History;
 
-/// Number of causes that a summary names.
+/// The maximum number of causes that a summary lists.
 const NAMED: usize = 4;
 
 /// Fills in the cause of each failed request.
@@ -23,7 +23,7 @@ pub fn charge(arms: &mut [ArmRecord], faults: &[FaultRecord], outages: &[Outage]
     }
 }
 
-/// Sums up failed requests: how many are charged to which cause, most first, with the first error of each.
+/// Summarizes failed requests by cause, most frequent first, with the first error of each cause.
 pub fn summary(requests: &Requests) -> String {
     let mut causes: BTreeMap<&str, Vec<&FailedRequest>> = BTreeMap::new();
     for failure in &requests.failures {
@@ -35,7 +35,7 @@ pub fn summary(requests: &Requests) -> String {
     let named = causes.iter().take(NAMED).filter_map(|(cause, failures)| {
         let first = failures.first()?;
         let (count, at) = (failures.len(), first.at.as_secs_f64());
-        Some(format!("{count} charged to {cause} (the first after {at:.1} s: {})", first.error))
+        Some(format!("{count} attributed to {cause} (first at {at:.1} s: {})", first.error))
     });
     let mut parts: Vec<String> = named.collect();
     let others: usize = causes.iter().skip(NAMED).map(|(_, failures)| failures.len()).sum();
@@ -63,9 +63,9 @@ mod tests {
         failures.extend(["c", "d", "e"].map(|cause| failure(6, "reset", cause)));
         let answered = [("v1".to_owned(), 93)].into();
         let requests = Requests { failed: failures.len(), failures, answered, ..Requests::default() };
-        let expected = "7 of 100 requests failed: 3 charged to a gap (the first after 2.0 s: refused); \
-                        1 charged to c (the first after 6.0 s: reset); 1 charged to d (the first after 6.0 s: reset); \
-                        1 charged to e (the first after 6.0 s: reset); 1 to 1 other causes";
+        let expected = "7 of 100 requests failed: 3 attributed to a gap (first at 2.0 s: refused); \
+                        1 attributed to c (first at 6.0 s: reset); 1 attributed to d (first at 6.0 s: reset); \
+                        1 attributed to e (first at 6.0 s: reset); 1 to 1 other causes";
         assert_eq!(summary(&requests), expected);
     }
 }

@@ -1,6 +1,7 @@
-//! Times in which fewer pods were ready than a Deployment or a StatefulSet wants to have available. Not a rule: pods may be
-//! lost at any time. An invariant finds a controller that removes too many; the remaining dips are caused by faults and
-//! users. One that was scaled up is no dip: it is still being created, up to its new size.
+//! Finds dips: periods in which a Deployment or StatefulSet had fewer ready pods than it must keep available.
+//!
+//! Dips are informational, because pods may be lost at any time. An invariant catches a controller that removes too
+//! many pods, so the remaining dips are caused by faults and users. A workload that is scaling up is not in a dip.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -16,16 +17,16 @@ use crate::history::History;
 use crate::invariants::limits::Limits;
 use crate::invariants::numbers::Numbers;
 
-/// A time with too few ready pods.
+/// A period with too few ready pods.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Dip {
-    /// The Deployment or StatefulSet with its namespace: `rollout/kubia`.
+    /// The namespace and name of the Deployment or StatefulSet, such as `rollout/kubia`.
     pub workload: String,
-    /// The beginning.
+    /// The start of the dip.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The end.
+    /// The end of the dip.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
     /// The lowest number of ready pods.
@@ -36,16 +37,17 @@ pub struct Dip {
     pub charged_to: String,
 }
 
-/// A dip, and the nodes of the pods whose loss began it.
+/// A dip and the nodes of the pods whose loss started it.
 type Lost = (Dip, BTreeSet<String>);
 
-/// The ready pods of a workload: each with its node.
+/// The ready pods of a workload, mapped to their nodes.
 type Ready = BTreeMap<String, String>;
 
-/// The state of a workload during the walk.
+/// The state of one workload while the history is replayed.
 #[derive(Default)]
 struct Watched {
-    /// It has had enough ready pods for its present size; before that it was still being created.
+    /// Whether the workload has reached the required ready pods for its current size. Until then, it is still scaling
+    /// up.
     was_whole: bool,
     /// The number of pods that should be available.
     wanted: i32,
@@ -53,7 +55,7 @@ struct Watched {
     dip: Option<Lost>,
 }
 
-/// Returns all dips by their beginning.
+/// Returns all dips, ordered by start time.
 pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Vec<Dip> {
     let mut watched: BTreeMap<String, Watched> = BTreeMap::new();
     let mut found = Vec::new();
@@ -76,7 +78,7 @@ pub fn dips(history: &History, arms: &[ArmRecord], faults: &[FaultRecord]) -> Ve
     let charged = found.into_iter().map(|(dip, nodes)| {
         let (namespace, name) = dip.workload.split_once('/').unwrap_or_default();
         let here = arms.iter().filter(|arm| arm.namespace() == namespace);
-        // Of several arms in a namespace, the one of this name is about it.
+        // If several arms share the namespace, prefer the arm that is named after the workload.
         let arm = here.min_by_key(|arm| arm.name != name);
         Dip { charged_to: cause::of(arm, faults, (dip.from, dip.from), &nodes), ..dip }
     });
@@ -92,7 +94,7 @@ impl Watched {
         self.wanted = wanted;
         let before = std::mem::replace(&mut self.ready, ready);
         match &mut self.dip {
-            // A dip has the size that it began with.
+            // A dip keeps the requirement that applied when it started.
             Some((dip, _)) => {
                 dip.to = at;
                 dip.fewest = dip.fewest.min(count);
@@ -119,7 +121,7 @@ fn ready<'a>(pods: impl Iterator<Item = &'a Pod>) -> Ready {
 mod tests {
     use super::*;
 
-    /// So many ready pods, each on a node of its own.
+    /// Returns `count` ready pods, each on its own node.
     fn pods(count: i32) -> Ready {
         (0..count).map(|number| (format!("pod-{number}"), format!("node-{number}"))).collect()
     }

@@ -1,4 +1,4 @@
-//! The ends of pods, and since when the cluster could have known of them.
+//! Finds when pods exited, and since when the cluster could have expected each exit.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,25 +8,25 @@ use squall_api::kinds::is_pod_terminal;
 
 use crate::history::{Fate, History, Subject};
 
-/// The end of a pod.
+/// The exit of a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ending {
     /// The pod's name.
     pub pod: String,
-    /// When the recorder saw that it does not run any more.
+    /// When the recorder saw that the pod was no longer running.
     pub at: Duration,
-    /// When it could first be known that the pod would end: it was told to, or it had ended.
+    /// When the exit could first be expected: the time of the deletion request, or else of the exit itself.
     pub known: Duration,
 }
 
-/// The state of a pod during the walk.
+/// The state of one pod while the history is replayed.
 #[derive(Default)]
 struct Watched {
     runs: bool,
     leaving: Option<Duration>,
 }
 
-/// Returns the ends of all pods of a namespace that ran once, in order.
+/// Returns the exits of all pods in `namespace` that were once running, in order.
 pub fn endings(history: &History, namespace: &str) -> Vec<Ending> {
     let mut watched: BTreeMap<String, Watched> = BTreeMap::new();
     let mut endings = Vec::new();
@@ -52,7 +52,7 @@ pub fn endings(history: &History, namespace: &str) -> Vec<Ending> {
     endings
 }
 
-/// Whether all containers of a pod run.
+/// Returns whether all containers of a pod are running.
 fn runs(pod: &Pod) -> bool {
     let mut statuses = pod.status.container_statuses.iter().peekable();
     statuses.peek().is_some() && statuses.all(|status| status.state.running.is_some()) && !is_pod_terminal(pod)

@@ -1,4 +1,5 @@
-//! Small arms, faults and histories for the tests of verdicts. Everything is in the namespace `arm`, behind the service `web`.
+//! Small arms, faults and histories for the verdict tests. All objects are in the namespace `arm`, behind the Service
+//! `web`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -18,7 +19,7 @@ pub fn nodes(names: &[&str]) -> BTreeSet<String> {
     names.iter().map(|name| (*name).to_owned()).collect()
 }
 
-/// An arm with a load from the first second on, and with these steps: their text, beginning and end.
+/// Returns an arm with a load from the first second, and with `steps` given as text, start and end.
 pub fn arm(steps: &[(&str, u64, u64)]) -> ArmRecord {
     let steps = steps.iter().map(|(text, from, to)| StepRecord {
         missed: None,
@@ -36,7 +37,7 @@ pub fn fault(name: &str, (from, to): (u64, u64), harm: Harm) -> FaultRecord {
         arm: "arm".to_owned(),
         name: name.to_owned(),
         text: format!("{name} it"),
-        victims: vec!["somebody".to_owned()],
+        victims: vec!["node-0".to_owned()],
         from: seconds(from),
         to: seconds(to),
         receipt: Receipt { bit: true, failed: false, text: String::new() },
@@ -44,7 +45,7 @@ pub fn fault(name: &str, (from, to): (u64, u64), harm: Harm) -> FaultRecord {
     }
 }
 
-/// How a pod is at a moment.
+/// The state of a test pod.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Is {
     Running,
@@ -65,7 +66,7 @@ pub fn pod(name: &str, node: &str, is: Is) -> Subject {
     Subject::Pod(Box::new(pod))
 }
 
-/// The endpoints of the service: the names of ready pods and their nodes.
+/// Returns the Service's EndpointSlice with these ready pods, given as name and node.
 pub fn ready(pods: &[(&str, &str)]) -> Subject {
     let mut slice = EndpointSlice::default();
     "slice".clone_into(&mut slice.metadata.uid);
@@ -80,7 +81,7 @@ pub fn ready(pods: &[(&str, &str)]) -> Subject {
     Subject::EndpointSlice(Box::new(slice))
 }
 
-/// A history of what was stored, each with its time in milliseconds.
+/// Returns a history of the stored objects, each with its time in milliseconds.
 pub fn history(stored: Vec<(u64, Subject)>) -> History {
     let changes = (1..).zip(stored).map(|(revision, (at, subject))| Change {
         revision,

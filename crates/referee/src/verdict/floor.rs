@@ -1,4 +1,4 @@
-//! Promises that a workload never has fewer ready pods than a number, judged by the whole history.
+//! Checks `neverFewer`: a workload must keep a minimum number of ready pods throughout the history.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,8 +8,8 @@ use squall_api::kinds::{is_pod_active, is_pod_ready};
 use crate::evidence::{ArmRecord, Floor};
 use crate::history::{History, World};
 
-/// Returns the first time at which an arm had fewer ready pods than it promised, and how many. The promise begins when it
-/// is kept for the first time.
+/// Checks that an arm never fell below `floor` after first reaching it. The error gives the time of the first violation
+/// and the pod counts.
 pub fn broken(floor: &Floor, arm: &ArmRecord, history: &History) -> Result<(), String> {
     let mut is_kept = count(&history.start, arm, &floor.labels) >= floor.ready;
     let mut was_kept = is_kept;
@@ -28,7 +28,7 @@ pub fn broken(floor: &Floor, arm: &ArmRecord, history: &History) -> Result<(), S
         _ if !was_kept => Err(format!("there were never {} ready pods", floor.ready)),
         None => Ok(()),
         Some((at, ready)) => {
-            Err(format!("there were {ready} ready pods after {:.1} s, and {fewest} at the least", at.as_secs_f64()))
+            Err(format!("there were {ready} ready pods at {:.1} s (minimum observed: {fewest})", at.as_secs_f64()))
         }
     }
 }
@@ -72,7 +72,7 @@ mod tests {
         assert_eq!(broken(&floor, &arm, &history(other)), Ok(()), "a pod of another workload");
         let less = [up, vec![change(7, "a", "web", Fate::Removed), change(8, "a", "web", Fate::Stored)]].concat();
         let told = broken(&floor, &arm, &history(less)).unwrap_err();
-        assert_eq!(told, "there were 1 ready pods after 7.0 s, and 1 at the least");
+        assert_eq!(told, "there were 1 ready pods at 7.0 s (minimum observed: 1)");
         let never = vec![change(1, "a", "web", Fate::Stored)];
         assert_eq!(broken(&floor, &arm, &history(never)).unwrap_err(), "there were never 2 ready pods");
     }

@@ -1,24 +1,24 @@
-//! When a service had each of its pods as an endpoint, so that nodes sent them requests.
+//! Finds the periods in which each pod was a ready endpoint of a Service and therefore received requests.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::history::{History, Subject, World};
 
-/// A time in which a service had a pod as a ready endpoint.
+/// A period in which a pod was listed as a ready endpoint of a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listing {
     /// The pod's name.
     pub pod: String,
     /// The pod's node.
     pub node: String,
-    /// The beginning.
+    /// The start of the period.
     pub from: Duration,
-    /// The end; the longest time if it had not ended when the recording did.
+    /// The end of the period, or [`Duration::MAX`] if it lasted until the end of the recording.
     pub until: Duration,
 }
 
-/// Returns the ready endpoints of a service: each pod with its node.
+/// Returns the ready endpoints of a Service, as a map from pod to node.
 pub fn listed(world: &World, namespace: &str, service: &str) -> BTreeMap<String, String> {
     let ready = world.endpoints_of(namespace, service).filter(|endpoint| endpoint.conditions.ready.unwrap_or(true));
     let named = ready.map(|endpoint| {
@@ -28,7 +28,7 @@ pub fn listed(world: &World, namespace: &str, service: &str) -> BTreeMap<String,
     named.collect()
 }
 
-/// Returns all listings of a service.
+/// Returns all listings of a Service.
 pub fn listings(history: &History, namespace: &str, service: &str) -> Vec<Listing> {
     let mut closed = Vec::new();
     let mut open: BTreeMap<String, Listing> = BTreeMap::new();

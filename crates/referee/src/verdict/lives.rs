@@ -1,4 +1,4 @@
-//! The lives of pods by their addresses: when each ran, and when its program was down.
+//! Tracks the lifetime of pods by IP address: when each pod ran, and when its program was down.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,27 +8,28 @@ use squall_api::core::v1::Pod;
 use super::cause::Span;
 use crate::history::{Fate, History, Subject};
 
-/// How long before the recorder saw it a program may have ended: its kubelet reports that with its next status.
+/// How long before the recorder sees it a program may have exited. The kubelet reports the exit with its next status
+/// update.
 const UNREPORTED: Duration = Duration::from_secs(1);
 
-/// The life of a pod with an address.
+/// The lifetime of a pod that has an IP address.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Life {
     /// The pod's name.
     pub pod: String,
-    /// Its node.
+    /// The pod's node.
     pub node: String,
-    /// Its address. Another pod may get it later.
+    /// The pod's IP address, which another pod may reuse later.
     ip: String,
-    /// When it got that.
+    /// When the pod got its IP address.
     pub from: Duration,
-    /// When it was told to end, or was gone.
+    /// When the pod's deletion was requested, or when it was removed.
     pub leaving: Option<Duration>,
-    /// The times in which a program of it had ended by itself.
+    /// The periods in which one of the pod's programs had exited on its own.
     down: Vec<Span>,
 }
 
-/// Returns the lives of all pods of a namespace, by their beginning.
+/// Returns the lifetimes of all pods in `namespace`, ordered by start time.
 pub fn lives(history: &History, namespace: &str) -> Vec<Life> {
     let mut lives: BTreeMap<String, Life> = BTreeMap::new();
     let mut look = |pod: &Pod, fate: Fate, at: Duration| {
@@ -45,7 +46,7 @@ pub fn lives(history: &History, namespace: &str) -> Vec<Life> {
         if pod.metadata.deletion_timestamp.is_some() || fate == Fate::Removed {
             life.leaving.get_or_insert(at);
         }
-        // A pod that is told to end ends its programs.
+        // The programs of a terminating pod are expected to exit.
         let is_down = life.leaving.is_none()
             && pod.status.container_statuses.iter().any(|status| {
                 status.state.running.is_none() && (status.state.terminated.is_some() || status.restart_count > 0)
@@ -67,13 +68,13 @@ pub fn lives(history: &History, namespace: &str) -> Vec<Life> {
     lives
 }
 
-/// Returns the pod that had an address at a time.
+/// Returns the pod that had `ip` at the time `at`.
 pub fn at<'a>(lives: &'a [Life], ip: &str, at: Duration) -> Option<&'a Life> {
     lives.iter().rev().find(|life| life.ip == ip && life.from <= at)
 }
 
 impl Life {
-    /// Whether a program of it was down at some time in a span.
+    /// Returns whether one of the pod's programs was down at any time in the span.
     pub fn was_down(&self, (from, to): Span) -> bool {
         self.down.iter().any(|(since, until)| since.saturating_sub(UNREPORTED) <= to && from <= *until)
     }

@@ -1,21 +1,21 @@
-//! Whether the machine gave the lab's clients and processes their turns in time. If not, what came too late says nothing
-//! about a rollout.
+//! Decides whether the machine was too busy to schedule the lab's clients and processes promptly. On such a machine, a
+//! timeout says nothing about the system under test.
 
 use std::time::Duration;
 
 use crate::evidence::ProcessorTime;
 
-/// The shortest time that counts: a burst is over sooner, and clients wait longer than that.
+/// The minimum length of a period that counts as overload. Bursts are shorter, and client timeouts are longer.
 const SPAN: Duration = Duration::from_secs(3);
-/// Waiting that nobody notices, all processes together.
+/// The total wait time, across all processes, that is negligible.
 const LEAST: Duration = Duration::from_millis(300);
-/// The share of the processors with which the lab's processes have the machine for themselves.
+/// The share of the CPUs above which the lab's processes only compete with each other.
 const OWN: f64 = 0.75;
-/// A quiet machine does anything that it does at all within this time.
+/// An idle machine completes any operation that it can complete within this time.
 const ENOUGH: Duration = Duration::from_secs(15);
 
-/// Returns the worst span of a run that is at least this long: the one in which the processes waited longest beyond the time
-/// that they ran. If the run was shorter, that is all of it; `None` if it was too short to say.
+/// Returns the period of at least `min_length` in which the wait time most exceeded the run time. For a shorter run,
+/// returns the whole run. Returns `None` if the run is shorter than [`MIN_PERIOD`].
 pub fn worst(times: &[ProcessorTime], least: Duration) -> Option<ProcessorTime> {
     let all = times.last()?.to.saturating_sub(times.first()?.from);
     let least = least.min(all).max(SPAN);
@@ -23,7 +23,7 @@ pub fn worst(times: &[ProcessorTime], least: Duration) -> Option<ProcessorTime> 
     spans.max_by_key(|span| span.waited.saturating_sub(span.ran))
 }
 
-/// Joins the first times up to a whole span; `None` if there are too few.
+/// Merges the first samples until they cover `min_length`. Returns `None` if there are too few.
 fn span(times: &[ProcessorTime], least: Duration) -> Option<ProcessorTime> {
     let from = times.first()?.from;
     let count = times.iter().position(|time| time.to.saturating_sub(from) >= least)? + 1;
@@ -37,12 +37,12 @@ fn span(times: &[ProcessorTime], least: Duration) -> Option<ProcessorTime> {
     }))
 }
 
-/// Whether processes waited longer than they ran, and not for each other: then they would have had the processors.
+/// Returns whether the lab's processes waited longer than they ran, because of other processes on the machine.
 fn is_too_busy(time: &ProcessorTime) -> bool {
     time.waited > time.ran + LEAST && time.ran < time.available.mul_f64(OWN)
 }
 
-/// Returns the span in which the machine was too busy, if that explains why something did not happen within a time.
+/// Returns the period in which the machine was too busy, if it explains why something did not happen within `limit`.
 pub fn explains(times: &[ProcessorTime], limit: Duration) -> Option<ProcessorTime> {
     let busy = worst(times, limit).filter(is_too_busy)?;
     let share = busy.ran.as_secs_f64() / (busy.ran + busy.waited).as_secs_f64();
@@ -53,7 +53,7 @@ pub fn explains(times: &[ProcessorTime], limit: Duration) -> Option<ProcessorTim
 mod tests {
     use super::*;
 
-    /// Seconds of two processors, in which they ran and waited for so many milliseconds.
+    /// Returns one-second samples of two CPUs, with these run and wait times in milliseconds.
     fn times(seconds: &[(u64, u64)]) -> Vec<ProcessorTime> {
         let time = |(second, (ran, waited)): (u64, &(u64, u64))| ProcessorTime {
             from: Duration::from_secs(second),
@@ -82,14 +82,14 @@ mod tests {
     #[test]
     fn the_worst_span_has_its_time() {
         let worst = worst(&times(&[(900, 100), (500, 2_000), (500, 2_000), (500, 1_500), (900, 0)]), SPAN).unwrap();
-        let text = "between 1.0 s and 4.0 s, the lab's clients and processes had 1.5 s of 6.0 s of the processors, and \
-                    waited 5.5 s for them";
+        let text = "between 1.0 s and 4.0 s, the lab's clients and processes used 1.5 s of 6.0 s of CPU time and \
+                    waited 5.5 s for a CPU";
         assert_eq!(worst.to_string(), text);
     }
 
     #[test]
     fn what_had_time_enough_on_a_busy_machine_too_is_not_explained_by_it() {
-        // It ran for a quarter of the time.
+        // The processes ran for a quarter of the time.
         let busy = times(&[(500, 1_500); 80]);
         for (limit, is_explained) in [(0, true), (2, true), (50, true), (70, false), (600, false)] {
             assert_eq!(explains(&busy, Duration::from_secs(limit)).is_some(), is_explained, "{limit} s");

@@ -1,8 +1,11 @@
-//! The verdict on a scenario: one outcome and its reasons.
+//! The verdict on a scenario: an outcome and its reasons.
 //!
-//! `outage` finds the times in which a loaded service had no ready endpoint, `dips` those with too few ready pods; `cause`
-//! is the likely cause of each. `charge` has that of each failed request, which `breaker` finds by the `listings` of endpoints
-//! and the `endings` and `lives` of pods. `floor` judges how few pods an arm may have, and `machine` whether time means anything.
+//! - `outage` finds the periods in which a Service under load had no ready endpoint, and `dips` those with too few
+//!   ready pods. `cause` finds their likely cause.
+//! - `attribution` attributes each failed request to a cause. `request_cause` finds that cause from the `listings` of
+//!   endpoints and from the `pod_exits` and `pod_lifetimes`.
+//! - `floor` checks the minimum number of ready pods of an arm.
+//! - `overload` decides whether the machine was too busy for timeouts to be meaningful.
 
 mod breaker;
 mod cause;
@@ -33,18 +36,18 @@ use crate::judge::{Judgement, judge};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Outcome {
-    /// Everything held, no client request failed, and each loaded service had a ready pod all the time.
+    /// All checks passed, no client request failed, and each Service under load always had a ready pod.
     Pass,
-    /// Everything held, but client requests failed, or a loaded service had no ready pod for a while.
+    /// All checks passed, but client requests failed or a Service under load temporarily had no ready pod.
     Degraded,
-    /// Unknown: a fault had no effect, a change was not recorded, or the machine was too busy.
+    /// The run proves nothing: a fault had no effect, a change was not recorded, or the machine was too busy.
     Inconclusive,
     /// A requirement was violated.
     Fail,
 }
 
 impl Outcome {
-    /// Returns the exit code of a command that ran a scenario. (2 is for an invalid command line.)
+    /// Returns the exit code of a command that ran a scenario. Code 2 is reserved for an invalid command line.
     #[must_use]
     pub const fn exit_code(self) -> u8 {
         match self {
@@ -85,17 +88,17 @@ pub struct Verdict {
     pub outcome: Outcome,
     /// Every reason, worst first.
     pub reasons: Vec<Reason>,
-    /// The referee's findings in the history; `None` if the history is incomplete.
+    /// The result of checking the invariants, or `None` if the history is incomplete.
     pub referee: Option<Judgement>,
-    /// The findings of the checkers; `None` if there were none.
+    /// The results of the checkers, or `None` if there were no checkers.
     pub checked: Option<Checked>,
-    /// The times with too few ready pods, and their causes.
+    /// The periods with too few ready pods, and their causes.
     pub dips: Vec<Dip>,
-    /// The times in which a loaded service had no ready endpoint, and their causes.
+    /// The periods in which a Service under load had no ready endpoint, and their causes.
     pub outages: Vec<Outage>,
-    /// The revision and the hash of the final state that all apiservers share.
+    /// The revision and hash of the final state that all apiservers share.
     pub agreed: Option<(u64, String)>,
-    /// The span in which the lab's clients and processes waited longest for a processor; `None` if that is unknown.
+    /// The period with the worst CPU contention, or `None` if it is unknown.
     pub processor: Option<ProcessorTime>,
 }
 
@@ -105,25 +108,25 @@ pub struct Evidence<'a> {
     pub arms: &'a mut [ArmRecord],
     /// Every fault with its receipt.
     pub faults: &'a [FaultRecord],
-    /// It is enough if one of the faults took effect.
+    /// Whether it is sufficient for one of the faults to take effect.
     pub faults_may_miss: bool,
     /// The final state that all members share.
     pub agreed: Result<(u64, u64), Problem>,
-    /// The findings of the checkers.
+    /// The results of the checkers.
     pub checked: Result<Checked, Problem>,
     /// The history and the revisions that it covers.
     pub recorded: Result<(RangeInclusive<u64>, History), String>,
-    /// Removed pods that still serve.
+    /// Messages about removed pods that still accept connections.
     pub zombies: Vec<String>,
-    /// A member that exited by itself.
+    /// A description of the first member that exited unexpectedly, if any.
     pub ended: Option<String>,
     /// The leaders over time.
     pub lanes: &'a [Lane],
-    /// How long the lab's clients and processes ran and waited, in order.
+    /// The samples of CPU contention, in order.
     pub processor: &'a [ProcessorTime],
 }
 
-/// Reaches the verdict. Returns the history too, for reports.
+/// Reaches the verdict. Also returns the history, for use in reports.
 #[must_use]
 pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
     let (judged, history) = match evidence.recorded {
@@ -137,7 +140,7 @@ pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
         reasons.add(Outcome::Fail, format!("a member exited unexpectedly: {ended}"));
     }
     of_faults(evidence.faults, evidence.faults_may_miss, &mut reasons);
-    let agreed = reasons.unless(evidence.agreed, "the apiservers do not agree in the end");
+    let agreed = reasons.unless(evidence.agreed, "the apiservers disagree on the final state");
     let checked = reasons.unless(evidence.checked, "acknowledged writes cannot be read back");
     for violation in checked.iter().flat_map(|checked| &checked.violations) {
         reasons.add(Outcome::Fail, violation.clone());
@@ -168,12 +171,12 @@ pub fn reach(evidence: Evidence<'_>) -> (Verdict, History) {
     (verdict, history)
 }
 
-/// Adds to each arm what the history says of it: the causes of its lost requests, and whether it kept its promises. Returns
-/// the outages of all arms.
+/// Completes each arm's record from the history: the causes of its failed requests and the results of its `neverFewer`
+/// checks. Returns the outages of all arms.
 fn complete(arms: &mut [ArmRecord], faults: &[FaultRecord], history: &History) -> Vec<Outage> {
     let outages: Vec<Outage> = arms.iter().flat_map(|arm| outage::outages(arm, faults, history)).collect();
     charge::charge(arms, faults, &outages, history);
-    // An arm that was stopped promises nothing.
+    // An arm that was stopped has no expectations.
     for arm in arms.iter_mut().filter(|arm| arm.stopped.is_none()) {
         let kept = arm.floors.iter().map(|promise| {
             let instead = floor::broken(promise, arm, history).err();
@@ -185,7 +188,7 @@ fn complete(arms: &mut [ArmRecord], faults: &[FaultRecord], history: &History) -
     outages
 }
 
-/// A fault without an effect proves nothing, unless it is enough that another one had one.
+/// Makes the run inconclusive for each fault that had no effect. With `may_miss`, one effective fault is sufficient.
 fn of_faults(faults: &[FaultRecord], may_miss: bool, reasons: &mut Reasons<'_>) {
     let enough = may_miss && faults.iter().any(|fault| fault.receipt.bit);
     for fault in faults.iter().filter(|fault| !fault.receipt.bit && (fault.receipt.failed || !enough)) {
@@ -194,28 +197,28 @@ fn of_faults(faults: &[FaultRecord], may_miss: bool, reasons: &mut Reasons<'_>) 
     }
 }
 
-/// No ready pod is an outage even if no client noticed. A service that stays without one has lost its pods for good.
+/// Adds the reason for an outage, even if no client noticed it. An outage that lasts until the end is a failure.
 fn of_outage(arm: &ArmRecord, outage: &Outage, reasons: &mut Reasons<'_>) {
     let Outage { arm: name, service, from, to, in_the_end, charged_to } = outage;
     let from_on = from.as_secs_f64();
     if let Some(why) = in_the_end {
         let text = format!("{name}: the service {service} has had no ready endpoint since {from_on:.1} s: {why}");
-        // The end of a load that came too early says nothing of the end.
+        // If a timeout ended the load early, the Service might still have recovered.
         let ran_out = arm.stopped.as_ref().and_then(|stopped| stopped.ran_out);
-        let text = format!("{text}; charged to {charged_to}");
+        let text = format!("{text}; attributed to {charged_to}");
         reasons.add_problem(Outcome::Fail, Problem { text, ran_out });
     } else if !arm.clients_may_fail {
         let lasted = to.saturating_sub(*from).as_secs_f64();
         let text = format!("{name}: the service {service} had no ready endpoint for {lasted:.1} s");
-        reasons.add(Outcome::Degraded, format!("{text}, from {from_on:.1} s on, charged to {charged_to}"));
+        reasons.add(Outcome::Degraded, format!("{text}, starting at {from_on:.1} s, attributed to {charged_to}"));
     }
 }
 
-/// Returns the controller leader at a moment.
+/// Describes the controller leader at time `at`.
 fn leading(lanes: &[Lane], at: Duration) -> String {
     let mut controllers = lanes.iter().filter(|lane| lane.what == "controllers" && lane.from <= at);
     match controllers.next_back() {
-        Some(lane) => format!("{} led (election {})", lane.leader, lane.epoch),
+        Some(lane) => format!("{} was the leader (election {})", lane.leader, lane.epoch),
         None => "no leader was seen".to_owned(),
     }
 }
@@ -228,7 +231,7 @@ fn of_arm(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
             Problem { text: format!("{name}: a step failed: {stopped}"), ran_out: stopped.ran_out },
         );
     }
-    // A moment is enough to lose a request.
+    // Even a brief delay can fail a request, so use a zero time limit.
     let lost = arm.requests.failures.iter().any(|failure| failure.may_be_lateness).then_some(Duration::ZERO);
     for expected in &arm.expected {
         if let Some(instead) = &expected.instead {
@@ -248,11 +251,12 @@ fn of_arm(arm: &ArmRecord, reasons: &mut Reasons<'_>) {
     }
 }
 
-/// The reasons for an outcome. On a machine that was too busy, lateness is none.
+/// Collects the reasons for an outcome. On a machine that was too busy, a timeout is inconclusive rather than a
+/// failure.
 struct Reasons<'a> {
     all: Vec<Reason>,
     processor: &'a [ProcessorTime],
-    /// The time in which the machine was too busy, if that explains a problem.
+    /// The period in which the machine was too busy, if it explains a problem.
     too_busy: Option<ProcessorTime>,
 }
 
@@ -271,7 +275,7 @@ impl Reasons<'_> {
         }
     }
 
-    /// Returns what was found, or adds the problem that prevented it.
+    /// Returns the value of `result`, or adds its problem as a failure.
     fn unless<T>(&mut self, found: Result<T, Problem>, what: &str) -> Option<T> {
         let add = |problem: Problem| {
             self.add_problem(Outcome::Fail, Problem { text: format!("{what}: {problem}"), ..problem });
@@ -279,7 +283,7 @@ impl Reasons<'_> {
         found.map_err(add).ok()
     }
 
-    /// The worst first, and the machine before what it may have caused.
+    /// Returns the reasons, worst first. A busy machine is listed before the problems that it may have caused.
     fn sorted(mut self) -> Vec<Reason> {
         if let Some(busy) = self.too_busy {
             let text = format!("this machine was too busy: {busy}");
@@ -297,7 +301,7 @@ mod tests {
 
     const TIME: Basis = Basis::Time(Duration::from_secs(2));
 
-    /// The events of a run; by default, all is well.
+    /// The evidence of a test run. The default run passes.
     struct Run {
         arm: ArmRecord,
         bit: bool,
@@ -363,7 +367,7 @@ mod tests {
         assert_eq!(outcome(Some("not so"), false, false), Outcome::Fail);
     }
 
-    /// Each with its outcome on a quiet machine and on a busy one.
+    /// Each case lists its outcome on an idle machine and on a busy machine.
     #[test]
     fn lateness_says_nothing_on_a_busy_machine_and_a_violation_everything() {
         let text = || "waited 60s".to_owned();
@@ -382,7 +386,7 @@ mod tests {
             ("too late", of(expecting(TIME, Some("no"))), Outcome::Fail, Outcome::Inconclusive),
             ("too few pods", of(expecting(Basis::History, Some("no"))), Outcome::Fail, Outcome::Fail),
             ("a time-out", of(losing("no answer within 5s")), Outcome::Degraded, Outcome::Inconclusive),
-            ("a bad answer", of(losing("HTTP 500: no")), Outcome::Degraded, Outcome::Degraded),
+            ("an error response", of(losing("HTTP 500: no")), Outcome::Degraded, Outcome::Degraded),
         ] {
             let run = |is_busy| Run { arm: arm.clone(), checked: checked.clone(), is_busy, ..Run::default() };
             assert_eq!([verdict(run(false)).outcome, verdict(run(true)).outcome], [quiet, busy], "{case}");

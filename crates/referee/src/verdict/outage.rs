@@ -1,4 +1,4 @@
-//! Times in which a service under load had no ready endpoint.
+//! Finds outages: periods in which a Service under load had no ready endpoint.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,27 +12,27 @@ use super::listings::listed;
 use crate::evidence::{ArmRecord, FaultRecord, Loaded};
 use crate::history::{Change, History, Subject, World};
 
-/// A time without a ready endpoint.
+/// A period in which a Service had no ready endpoint.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Outage {
-    /// The arm, which is a namespace.
+    /// The name of the arm.
     pub arm: String,
-    /// The service.
+    /// The name of the Service.
     pub service: String,
-    /// The beginning.
+    /// The start of the outage.
     #[serde(with = "squall_api::duration")]
     pub from: Duration,
-    /// The end; that of the load if the service had no ready endpoint until then.
+    /// The end of the outage, or the end of the load if the Service never recovered.
     #[serde(with = "squall_api::duration")]
     pub to: Duration,
-    /// Why the service had none in the end; `None` if it had one again.
+    /// Why the Service still had no ready endpoint at the end, or `None` if it recovered.
     pub in_the_end: Option<String>,
     /// The likely cause.
     pub charged_to: String,
 }
 
-/// Returns all outages of an arm's load by their beginning.
+/// Returns all outages during an arm's load, ordered by start time.
 pub fn outages(arm: &ArmRecord, faults: &[FaultRecord], history: &History) -> Vec<Outage> {
     let Some(loaded) = &arm.loaded else { return Vec::new() };
     let (gaps, last) = gaps(history, arm.namespace(), loaded);
@@ -50,13 +50,13 @@ pub fn outages(arm: &ArmRecord, faults: &[FaultRecord], history: &History) -> Ve
 
 struct Gap {
     during: Span,
-    /// It lasts beyond the load.
+    /// Whether the gap lasted until the end of the load.
     is_open: bool,
     /// The nodes of the last ready endpoints.
     lost_on: BTreeSet<String>,
 }
 
-/// Returns the gaps within a load, and the state at its end.
+/// Returns the gaps during a load, and the state at the end of the load.
 fn gaps(history: &History, namespace: &str, loaded: &Loaded) -> (Vec<Gap>, World) {
     let mut gaps = Vec::new();
     let mut since = None;
@@ -80,7 +80,7 @@ fn gaps(history: &History, namespace: &str, loaded: &Loaded) -> (Vec<Gap>, World
     while let Some(change) = changes.next_if(|change| within(change, loaded.from)) {
         world.apply(change);
     }
-    // The load begins only after a first answer. The nodes may know of that endpoint before the recorder does.
+    // The load starts only after a first response, but the nodes may know of that endpoint before the recorder does.
     look(&world, loaded.from);
     while let Some(change) = changes.next_if(|change| within(change, loaded.to)) {
         world.apply(change);
@@ -92,7 +92,7 @@ fn gaps(history: &History, namespace: &str, loaded: &Loaded) -> (Vec<Gap>, World
     (gaps, world)
 }
 
-/// Explains why a service has no ready endpoint.
+/// Explains why a Service has no ready endpoint.
 fn why_none(world: &World, namespace: &str, name: &str) -> String {
     let Some(service) = world.service(namespace, name) else { return "the service is gone".to_owned() };
     let pods: Vec<&Pod> =
@@ -107,7 +107,8 @@ fn why_none(world: &World, namespace: &str, name: &str) -> String {
     }
 }
 
-/// Returns how many labels of a selector a pod does not have, and the first of them; `None` if it has all.
+/// Returns how many labels of the Service's selector a pod lacks, and the first of them. Returns `None` if the pod
+/// matches.
 fn missing_label(service: &Service, pod: &Pod) -> Option<(usize, String)> {
     let missing: Vec<String> = service
         .spec
@@ -185,7 +186,7 @@ mod tests {
         ];
         assert_eq!(found(changes), [(4, 6, None)]);
         let late = vec![change(3, slice(&[false])), change(4, slice(&[true]))];
-        assert_eq!(found(late), [], "the recorder lags behind the first answer");
+        assert_eq!(found(late), [], "the recorder lags behind the first response");
     }
 
     #[test]

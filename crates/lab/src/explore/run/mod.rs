@@ -1,5 +1,7 @@
-//! One run on a cluster of its own: the program starts, users take their steps, and a plan's fault strikes between two rests.
-//! `rest` watches the run, and knows when it rests.
+//! Performs one run on a dedicated cluster: starts the controller, runs the user steps, and injects the fault of a plan
+//! between two settled states.
+//!
+//! `settle` polls the run and detects when the cluster has settled.
 
 mod rest;
 
@@ -23,31 +25,31 @@ use super::trace::{self, LIFE, Trace, USERS};
 use crate::objects::{Change, Objects, State};
 use crate::tap::{Aim, Deed, Tap, Target};
 
-/// How often everything is looked at.
 const LOOK: Duration = Duration::from_millis(15);
-/// So long without a change is rest, in a scene that ends as it should and has no fault.
+/// The settle time for a phase that has no fault and has reached the expected state.
 const MOMENT: Duration = Duration::from_millis(90);
-/// A scene may take so many times the patience, however much changes.
+/// The maximum duration of a phase, as a multiple of the idle timeout.
 const LONGEST: u32 = 6;
-/// A command may begin with one of these words.
+/// The optional program names at the start of a step's command.
 const PROGRAMS: [&str; 2] = ["squall", "kubectl"];
-/// The longest that a Lease is waited for.
+/// The maximum time to wait for a second instance to acquire the Lease.
 const LEASE: Duration = Duration::from_secs(60);
 
-/// The end of a run.
+/// The result of a run.
 pub struct Ended {
-    /// The changes and the requests.
+    /// The recorded changes and requests.
     pub trace: Trace,
-    /// The first rule that was broken, with the number of the scene.
+    /// The first rule violation and the number of its phase.
     pub breach: Option<(usize, Breach)>,
     /// Whether the fault took effect.
     pub has_struck: bool,
-    /// The program's log around the fault.
+    /// The controller's log around the fault.
     pub log: Vec<String>,
 }
 
-/// Plays a plan in a new folder, or with `None` a run without faults. An error is no fault of the program's logic: it cannot
-/// start, or a step cannot be taken.
+/// Runs `plan` in a new directory, or performs a baseline run if `plan` is `None`.
+///
+/// An error is not a finding: it means that the controller cannot start or that a step cannot run.
 pub async fn play(subject: &Subject, plan: Option<(&Plan, &Reference)>, folder: &Path) -> anyhow::Result<Ended> {
     let (nodes, without) = (subject.nodes, subject.without.clone());
     let options = Options { apiservers: 1, controller_managers: 1, nodes, crowd: true, without, ..Options::default() };
@@ -64,18 +66,18 @@ pub async fn play(subject: &Subject, plan: Option<(&Plan, &Reference)>, folder: 
         Run { subject, reference, program, command: None, tap, objects, client, cluster, trace, state, clock, born: 0 };
     let ended = run.scenes(plan.map(|(plan, _)| plan)).await;
     let log = run.program.log();
-    // Nobody needs its data any more, or its farewells.
+    // The cluster's data is not needed, so skip the graceful shutdown.
     run.cluster.power_cut()?;
     let (breach, has_struck) = ended?;
     Ok(Ended { trace: run.trace, breach, has_struck, log })
 }
 
-/// Times that pass only while the lab looks: a machine that stands still is no program that rests.
+/// Timers that advance only while the lab polls, so that a stalled machine is not mistaken for a settled controller.
 #[derive(Default)]
 struct Clock {
-    /// Since the last change.
+    /// The time since the last change.
     quiet: Duration,
-    /// Since the beginning of the present wait.
+    /// The time since the current wait started.
     waited: Duration,
 }
 
@@ -83,7 +85,7 @@ struct Run<'a> {
     subject: &'a Subject,
     reference: Option<&'a Reference>,
     program: Program<'a>,
-    /// The command of a user that is under way, and its line.
+    /// The running user command and its command line.
     command: Option<(ClientProcess, String)>,
     tap: Tap,
     objects: Objects,
@@ -92,12 +94,12 @@ struct Run<'a> {
     trace: Trace,
     state: State,
     clock: Clock,
-    /// The number of notes before the program's latest life.
+    /// The number of tap entries recorded before the newest controller instance started.
     born: usize,
 }
 
 impl Run<'_> {
-    /// Plays all scenes, up to the first breach. Returns that, and whether the fault took effect.
+    /// Runs the phases until the first violation. Returns the violation and whether the fault took effect.
     async fn scenes(&mut self, plan: Option<&Plan>) -> anyhow::Result<(Option<(usize, Breach)>, bool)> {
         self.prepare().await?;
         let (mut has_struck, mut is_spanning) = (false, false);
@@ -116,7 +118,7 @@ impl Run<'_> {
                 None if std::mem::take(&mut is_spanning) => {
                     self.pause(MOMENT).await?;
                     if self.failed_command()?.is_some() {
-                        // The step needs what the program has not done yet.
+                        // The step depends on work that the controller has not done yet.
                         return Ok((None, false));
                     }
                 }
@@ -132,7 +134,7 @@ impl Run<'_> {
             if has_struck && plan.is_some_and(|plan| plan.sort.spans()) {
                 self.pause(Duration::ZERO).await?;
                 if self.command.is_some() {
-                    // The step waits for the program, so no user takes the next one.
+                    // The step is waiting for the controller, so the next step cannot start.
                     return Ok((None, false));
                 }
                 self.trace.cut(number, None);
@@ -158,14 +160,14 @@ impl Run<'_> {
         general.or_else(|| rules::own(&self.trace, self.subject))
     }
 
-    /// Does all that comes before the program.
+    /// Runs the setup actions that precede the controller's start.
     async fn prepare(&mut self) -> anyhow::Result<()> {
         let namespace = json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": self.subject.namespace}});
         let namespace = Act::Objects(namespace.as_object().into_iter().cloned().collect());
         for act in (self.subject.namespace != "default").then_some(&namespace).into_iter().chain(&self.subject.before) {
             self.act(act)?;
             if let Some(breach) = self.until(self.subject.patience, |run| run.command.is_none()).await? {
-                bail!("before the program starts, {}", breach.text);
+                bail!("setup failed before the controller started: {}", breach.text);
             }
         }
         let is_served = |change: &Change| {
@@ -173,7 +175,7 @@ impl Run<'_> {
             change.kind != Kind::CustomResourceDefinition
                 || conditions.any(|condition| condition["type"] == "Established" && condition["status"] == "True")
         };
-        // The journal comes a little after the answers.
+        // Journal entries arrive slightly after the responses.
         self.pause(MOMENT).await?;
         self.until(self.subject.patience, |run| run.state.values().all(is_served)).await?;
         self.program.kill(&mut self.cluster)?;
@@ -195,7 +197,7 @@ impl Run<'_> {
         }
     }
 
-    /// Begins what a user does.
+    /// Starts a user action.
     fn act(&mut self, act: &Act) -> anyhow::Result<()> {
         let mut words = Vec::new();
         match act {
@@ -208,7 +210,7 @@ impl Run<'_> {
                 words.extend(["apply".to_owned(), "-f".to_owned(), file.display().to_string()]);
             }
         }
-        // Without the flag, objects may name any namespace.
+        // Omit the flag for the default namespace, so that objects can specify any namespace.
         if self.subject.namespace != "default" && !words.iter().any(|it| it == "-n" || it.starts_with("--namespace")) {
             words.insert(0, format!("--namespace={}", self.subject.namespace));
         }
@@ -231,7 +233,8 @@ impl Run<'_> {
         Ok(())
     }
 
-    /// Waits until the fault has struck, and one that lasts until all else rests. Returns false if its moment never came.
+    /// Waits until the fault takes effect and, for a lasting fault, until everything else has settled. Returns `false`
+    /// if the fault point was never reached.
     async fn suffer(&mut self, number: usize, sort: Sort) -> anyhow::Result<bool> {
         let Subject { quiet, patience, .. } = *self.subject;
         let is_over = |run: &Self| run.clock.quiet >= quiet && run.is_as_usual(number) || run.clock.quiet >= patience;
@@ -242,13 +245,13 @@ impl Run<'_> {
         self.program.mark();
         self.clock.quiet = Duration::ZERO;
         if matches!(sort, Sort::LoseAnswer | Sort::Answer(_)) {
-            // What it does about that may come after a pause.
+            // The controller may back off before it reacts to the error.
             return self
                 .until(quiet.saturating_mul(3), |run| trace::has_asked_again(&run.trace.notes))
                 .await
                 .map(|_| true);
         }
-        // One more look kills the program, if that is the fault.
+        // For a crash fault, the next poll kills the controller.
         let rest = if sort.lasts() { quiet / 2 } else { LOOK };
         self.until(quiet.saturating_mul(3), |run| {
             run.clock.waited >= rest && (run.clock.quiet >= rest || !sort.lasts())
@@ -257,7 +260,8 @@ impl Run<'_> {
         Ok(true)
     }
 
-    /// Starts the program again after a scene, at an apiserver that is as far as an earlier revision: in one kind, or all.
+    /// Restarts the controller after a phase and serves its lists from the earlier revision `before`. Only `kind` is
+    /// stale, or all kinds if `kind` is empty.
     async fn rewind(&mut self, number: usize, before: u64, kind: &str) -> anyhow::Result<bool> {
         self.settle(number, MOMENT).await?;
         self.program.mark();
@@ -270,7 +274,7 @@ impl Run<'_> {
         self.suffer(number, Sort::Rewind).await
     }
 
-    /// Keeps the program from its Lease until a second process of it has taken that.
+    /// Blocks the controller's Lease renewals until a second instance has acquired the Lease.
     async fn rival(&mut self) -> anyhow::Result<bool> {
         let first = self.program.life().to_string();
         let target = Target { kind: "Lease".to_owned(), group: format!("{LIFE}{first}"), ..Target::default() };
@@ -288,7 +292,7 @@ impl Run<'_> {
         self.program.start(&mut self.cluster)
     }
 
-    /// Kills the program. Its Leases go, as if it had stayed away for as long as they last.
+    /// Kills the controller and deletes its Leases, as if they had expired.
     async fn kill(&mut self) -> anyhow::Result<()> {
         self.program.kill(&mut self.cluster)?;
         let held = trace::leases(&self.trace.notes).filter(|(_, call)| !trace::life(call).is_empty());

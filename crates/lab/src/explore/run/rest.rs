@@ -1,4 +1,4 @@
-//! Watches a run, and waits until it rests.
+//! Polls a run and waits until the cluster has settled.
 
 use std::time::{Duration, Instant};
 
@@ -13,12 +13,12 @@ use crate::explore::subject::Subject;
 use crate::objects::Change;
 
 impl Run<'_> {
-    /// Waits until a scene has come to rest: as it does without faults, and has stayed so for a time.
+    /// Waits until phase `number` has settled: the state matches the baseline and has not changed for `time`.
     pub(super) async fn settle(&mut self, number: usize, time: Duration) -> anyhow::Result<Option<Breach>> {
         let Subject { quiet, patience, .. } = *self.subject;
         let time = if self.reference.is_some() { time } else { quiet.saturating_mul(3) / 2 };
         let hot = |run: &Self| rules::looping(&run.trace.notes, Instant::now(), quiet).filter(|_| time > MOMENT);
-        // Objects are compared once for each state.
+        // Cache the comparison, so that each state is compared only once.
         let mut compared = (usize::MAX, false);
         let mut rests = |run: &Self| {
             let is_still = run.clock.quiet >= time && run.command.is_none() && run.has_started();
@@ -33,31 +33,32 @@ impl Run<'_> {
             return Ok(sudden);
         }
         if self.reference.is_none() && !self.has_started() {
-            let hint = "does it read KUBECONFIG? Else pass it '$KUBECONFIG' by its own flag";
-            bail!("{} has asked for no object within {patience:?}: {hint}", self.subject.name());
+            let hint = "check that it reads KUBECONFIG, or pass '$KUBECONFIG' to its kubeconfig flag";
+            bail!("{} made no API request within {patience:?}: {hint}", self.subject.name());
         }
         if self.clock.quiet < patience {
             return Ok(rules::restless(self.trace.latest_changes(), limit));
         }
-        let hanging = self.command.take().map(|(_, line)| format!("{line} does not end"));
-        let absent = (!self.has_started()).then(|| format!("it has not come back within {patience:?}"));
+        let hanging = self.command.take().map(|(_, line)| format!("{line} did not finish"));
+        let absent = (!self.has_started()).then(|| format!("the controller did not resume its watches within {patience:?}"));
         let other = absent.or(hanging).map(|text| Breach::of("same-end", &text, text.clone()));
         let refused = rules::refused_again(&self.trace.notes, Instant::now(), patience);
         Ok(refused.or_else(|| hot(self)).or_else(|| rules::same_end(&self.differences(number), patience)).or(other))
     }
 
-    /// Whether the program's latest life has made a request, and watches all that it does without faults.
+    /// Returns whether the newest controller instance has sent a request and opened all the watches of the baseline.
     fn has_started(&self) -> bool {
         let notes = self.trace.notes.get(self.born..).unwrap_or_default();
         !notes.is_empty() && self.reference.is_none_or(|reference| reference.watched.is_subset(&watched(notes)))
     }
 
-    /// Returns how the objects differ from those at the end of a scene without faults.
+    /// Returns how the current objects differ from the baseline at the end of phase `number`.
     fn differences(&self, number: usize) -> Vec<Difference> {
         self.reference.map(|it| it.likeness.compare(number, &self.trace, &self.state)).unwrap_or_default()
     }
 
-    /// Whether the objects are as at the end of a scene without faults. While that is being learned: nothing comes or goes.
+    /// Returns whether the objects match the baseline at the end of phase `number`. In a baseline run, returns whether
+    /// no pod is pending and no object is terminating.
     pub(super) fn is_as_usual(&self, number: usize) -> bool {
         let is_busy = |it: &Change| {
             it.kind == Kind::Pod && it.object["status"]["phase"] == "Pending"
@@ -70,13 +71,13 @@ impl Run<'_> {
         self.objects.read().revision
     }
 
-    /// Waits until a user's command is over, or waits for the program, and then a little longer.
+    /// Waits until the user command has finished or is blocked on the controller, and then for `time`.
     pub(super) async fn pause(&mut self, time: Duration) -> anyhow::Result<()> {
         self.until(self.subject.patience, |run| run.command.is_none() || run.clock.quiet >= run.subject.quiet).await?;
         self.until(time, |_| false).await.map(drop)
     }
 
-    /// Keeps everything going until something holds, a rule is broken for good, or a time is over.
+    /// Polls until `condition` holds, a rule is definitely violated, or `limit` has elapsed.
     pub(super) async fn until(
         &mut self,
         limit: Duration,
@@ -98,7 +99,7 @@ impl Run<'_> {
         Ok(None)
     }
 
-    /// Takes in what has happened, and does what is due.
+    /// Processes new changes and requests, performs due kills and restarts, and checks for immediate violations.
     async fn look(&mut self) -> anyhow::Result<Option<Breach>> {
         let has_news = self.read()?;
         if let Some(question) = self.tap.attend(0).await {
@@ -117,7 +118,7 @@ impl Run<'_> {
         Ok(refused.or(endless).or(self.failed_command()?))
     }
 
-    /// Reads the latest changes and notes. Returns whether something has changed.
+    /// Reads the new changes and tap entries. Returns whether any object changed.
     pub(super) fn read(&mut self) -> anyhow::Result<bool> {
         let read = self.objects.read();
         if let Some(failure) = &read.failure {
@@ -125,7 +126,7 @@ impl Run<'_> {
         }
         let (changes, notes) =
             (read.changes.get(self.trace.changes.len()..).unwrap_or_default(), self.tap.take_notes());
-        // A node says from time to time that it is well.
+        // Node heartbeats do not count as changes.
         let has_news = changes.iter().any(|change| change.kind != Kind::Node || change.user == self.trace.user);
         let life = self.trace.notes.get(self.born..).unwrap_or_default();
         let opened = watched(&notes);
@@ -140,7 +141,7 @@ impl Run<'_> {
         Ok(has_news)
     }
 
-    /// Notes the end of a user's command. One that fails does so again at each look.
+    /// Checks whether the user command has exited. A failed command is reported again on every poll.
     pub(super) fn failed_command(&mut self) -> anyhow::Result<Option<Breach>> {
         let Some((process, line)) = &mut self.command else { return Ok(None) };
         match process.ended()? {
@@ -149,8 +150,8 @@ impl Run<'_> {
                 (self.command, self.clock.quiet) = (None, Duration::ZERO);
                 Ok(None)
             }
-            Some(_) if self.reference.is_none() => bail!("\"{line}\" fails: {}", process.last_line()),
-            Some(_) => Ok(Some(Breach::of("same-end", line, format!("\"{line}\" fails: {}", process.last_line())))),
+            Some(_) if self.reference.is_none() => bail!("\"{line}\" failed: {}", process.last_line()),
+            Some(_) => Ok(Some(Breach::of("same-end", line, format!("\"{line}\" failed: {}", process.last_line())))),
         }
     }
 }
