@@ -1,6 +1,7 @@
-//! The thread for heavy writes: those of large objects, which take many milliseconds of computing. The main thread serves
-//! everything else, Raft and health among it, so that no write, however heavy, costs a leader its term. Light writes stay
-//! on the main thread, because a detour costs each of them a tenth of its time (docs/benchmarks.md).
+//! A separate thread for heavy writes: writes of large objects, which take many milliseconds of CPU time. The main
+//! thread serves everything else, including Raft and health checks, so a heavy write cannot make a leader lose its
+//! term. Light writes stay on the main thread, because switching threads adds a tenth to their latency
+//! (docs/benchmarks.md).
 
 use std::thread;
 
@@ -13,7 +14,7 @@ use tokio::task::JoinSet;
 /// Runs heavy writes until this is dropped.
 pub struct HeavyThread {
     handle: Handle,
-    /// Dropping it ends the thread.
+    /// Dropping this sender stops the thread.
     _stop: oneshot::Sender<()>,
 }
 
@@ -29,27 +30,27 @@ impl HeavyThread {
         Ok(Self { handle, _stop: stop })
     }
 
-    /// Returns the place for work.
+    /// Returns the handle for spawning work on the thread.
     #[must_use]
     pub fn handle(&self) -> Handle {
         self.handle.clone()
     }
 }
 
-/// Length of a body, or of a stored object, from which on a write is heavy.
+/// The size of a request body or stored object at which a write counts as heavy.
 pub const HEAVY_BYTES: usize = 64 << 10;
 
-/// Does work on the thread of a handle. It ends when the returned future is dropped. Returns `None` if that thread has
-/// ended.
+/// Runs `work` on the runtime of `handle`. Dropping the returned future cancels the work. Returns `None` if the runtime
+/// has shut down.
 ///
 /// # Panics
-/// If the work panics, here and not on that thread.
-#[expect(clippy::panic, reason = "a panic of a handler is passed on to what answers for it")]
+/// If `work` panics. The panic is raised in the caller, not on the other thread.
+#[expect(clippy::panic, reason = "a handler's panic is propagated to the layer that catches it")]
 pub async fn elsewhere<T: Send + 'static>(
     handle: &Handle,
     work: impl Future<Output = T> + Send + 'static,
 ) -> Option<T> {
-    // A set aborts its tasks when it is dropped.
+    // A `JoinSet` aborts its tasks on drop.
     let mut alone = JoinSet::new();
     alone.spawn_on(Guarded::new(work), handle);
     match alone.join_next().await?.ok()? {
@@ -76,6 +77,6 @@ mod tests {
             drop(alive);
         });
         assert!(tokio::time::timeout(Duration::from_millis(1), work).await.is_err());
-        assert!(ended.await.is_err(), "it was dropped");
+        assert!(ended.await.is_err(), "the work was dropped");
     }
 }

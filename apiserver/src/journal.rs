@@ -1,8 +1,8 @@
-//! The journal of this member: every change that it applied, with its author, on disk and for administrators to read.
+//! This member's journal: an on-disk record of every applied change and its author, for administrators to read.
 //!
-//! It follows the store and never holds it up. After a restart it goes on where it ended. If that is longer ago than the
-//! store remembers, or if the member took its state from another one, the journal lacks the revisions between, says so, and
-//! begins anew; the other members' journals have them.
+//! The journal follows the store and never blocks it. After a restart it resumes where it stopped. If the store's
+//! history no longer reaches that far back, or if the member installed a snapshot from a peer, the journal records the
+//! gap and restarts from the current state. The other members' journals have the missing revisions.
 
 use std::io;
 use std::path::PathBuf;
@@ -21,11 +21,12 @@ use tokio::sync::{Mutex, watch};
 use crate::platform::{LocalDisk, Work, waited};
 use crate::store::{Change, Entry, Limit, Revision, State, View};
 
-/// How much is written or read at once.
+/// The number of bytes written or read at once.
 const PIECE: usize = 1 << 20;
-/// While nobody follows the journal, changes are collected for so long: waking its thread costs more than writing one.
+/// How long changes are batched while no client follows the journal. Waking the thread costs more than writing one
+/// change.
 const PAUSE: Duration = Duration::from_millis(20);
-/// How long an earlier state is kept for the next question.
+/// How long a replayed state is cached for the next query.
 const KEPT: Duration = Duration::from_secs(60);
 /// Delay after a failed attempt to write.
 const RETRY: Duration = Duration::from_secs(1);
@@ -34,18 +35,19 @@ const RETRY: Duration = Duration::from_secs(1);
 pub struct Journal {
     folder: PathBuf,
     written: watch::Receiver<Position>,
-    /// The earlier state that was read last: whoever looks at one asks for several collections.
+    /// The most recently replayed state. It is cached because clients usually list several collections at one revision.
     past: Arc<Mutex<Option<Arc<State>>>>,
 }
 
 impl Journal {
-    /// Writes the journal of a store to a folder, up to about `most` bytes, on a thread of its own until the process ends.
+    /// Starts a thread that writes the store's journal to `dir`, keeping about `max_bytes`. The thread runs until the
+    /// process exits.
     pub fn keep(view: Arc<View>, folder: PathBuf, most: u64) -> io::Result<Self> {
         let (told, written) = watch::channel(Position::default());
         let (runtime, place) = (Handle::current(), folder.clone());
         let write = move || {
             while let Err(error) = follow(&view, &place, most, &told, &runtime) {
-                tracing::error!(%error, "could not write the journal; trying again");
+                tracing::error!(%error, "failed to write the journal; retrying");
                 thread::park_timeout(RETRY);
             }
         };
@@ -55,16 +57,17 @@ impl Journal {
 
     /// Waits until a revision is written.
     pub async fn reaches(&self, revision: Revision) {
-        // An error means that the process ends.
+        // An error means that the process is exiting.
         self.written.clone().wait_for(|written| written.len > 0 && written.revision >= revision).await.ok();
     }
 
-    /// Streams the journal from the newest state that is not after a revision. Ends at the present, unless it follows.
+    /// Streams the journal, starting at the newest full state at or before revision `from`. The stream ends at the
+    /// current revision unless `follows` is set.
     pub async fn read(&self, from: Revision, follows: bool) -> io::Result<BoxStream<'static, io::Result<Bytes>>> {
         self.reaches(0).await;
         let mut written = self.written.clone();
         let end = *written.borrow_and_update();
-        // A file that is newer than the position is for later: nothing says yet how far it can be read.
+        // Skip files newer than the published position: their readable length is not known yet.
         let files = list(&self.folder)?.into_iter().filter(|(revision, _)| *revision <= end.file);
         let (before, after): (Vec<_>, Vec<_>) = files.partition(|(revision, _)| *revision <= from);
         let first = before.into_iter().next_back().or_else(|| after.into_iter().next());
@@ -85,9 +88,9 @@ impl Journal {
         .boxed())
     }
 
-    /// Returns the state after a revision, if the journal still has it.
+    /// Returns the state at a revision, if the journal still has it.
     ///
-    /// A caller that gives up and asks again finds the work done: it goes on without it, and is done once at a time.
+    /// The replay continues if the caller gives up, so a retry finds the result cached. Only one replay runs at a time.
     pub async fn state_at(&self, revision: Revision) -> io::Result<Option<Arc<State>>> {
         let (folder, past) = (self.folder.clone(), self.past.clone());
         let found = tokio::spawn(async move {
@@ -104,13 +107,13 @@ impl Journal {
     }
 }
 
-/// Drops an earlier state when nobody looks at it any more.
+/// Drops a cached state after [`STATE_CACHE_TTL`].
 async fn forget(past: Arc<Mutex<Option<Arc<State>>>>, revision: Revision) {
     tokio::time::sleep(KEPT).await;
     past.lock().await.take_if(|state| state.revision() == revision);
 }
 
-/// Plays the files of a journal up to a revision, or to its end. Returns `None` if it does not have that revision.
+/// Replays journal files up to `revision`, or to the end. Returns `None` if the journal does not have that revision.
 pub fn played(files: &[(u64, PathBuf)], revision: Option<Revision>) -> io::Result<Option<State>> {
     let wanted = revision.unwrap_or(Revision::MAX);
     let first = files.partition_point(|(first, _)| *first <= wanted).saturating_sub(1);
@@ -145,7 +148,7 @@ fn state_of(player: &Player, revision: Revision) -> State {
     state
 }
 
-/// Writes each change as it comes. Returns only with an error.
+/// Writes each change as it is applied. Returns only on error.
 fn follow(
     view: &View,
     folder: &std::path::Path,
@@ -156,7 +159,7 @@ fn follow(
     let mut files = Files::open(folder, most)?;
     let mut news = view.watch_revision();
     if let Some(damage) = files.damage() {
-        tracing::error!(%damage, folder = %folder.display(), "cut off what follows it");
+        tracing::error!(%damage, folder = %folder.display(), "truncated the journal at the damaged record");
     }
     if let Some(position) = files.position() {
         told.send_replace(position);
@@ -165,9 +168,9 @@ fn follow(
         let limit = Limit { bytes: PIECE, ..Limit::NONE };
         match files.position().map(|position| view.changes_after(position.revision, limit)) {
             Some(Ok(changes)) if changes.is_empty() => {
-                // The store outlives this thread: it has a share in it.
+                // This thread holds a reference to the store, so the channel stays open.
                 runtime.block_on(news.changed()).map_err(io::Error::other)?;
-                // One receiver is the journal's own.
+                // One receiver belongs to the journal itself.
                 if told.receiver_count() <= 1 {
                     thread::park_timeout(PAUSE);
                     news.borrow_and_update();
@@ -209,16 +212,16 @@ fn begin(files: &mut Files, state: &State) -> io::Result<()> {
     files.begin(state.revision(), state.len(), state.range("").map(|(key, entry)| (key, value(entry))))
 }
 
-/// A reader's place in the journal.
+/// A reader's position in the journal.
 struct Reading {
     folder: PathBuf,
     written: watch::Receiver<Position>,
-    /// How far to read before there is more.
+    /// The end of the data known to be written.
     end: Position,
     follows: bool,
-    /// The revision that the open file begins with.
+    /// The first revision of the open file.
     revision: Revision,
-    /// How much of it is read.
+    /// The read offset in the open file.
     at: u64,
     file: File,
 }
@@ -267,7 +270,7 @@ mod tests {
         let read = async || journal.read(Revision::MAX, false).await.unwrap().try_collect::<Vec<_>>().await.unwrap();
         let before = read().await;
         files.begin(5, 0, std::iter::empty()).unwrap();
-        assert_eq!(read().await, before, "nothing says yet how far the new one can be read");
+        assert_eq!(read().await, before, "the new file's position is not published yet");
         told.send_replace(files.position().unwrap());
         assert_ne!(read().await, before);
     }

@@ -45,13 +45,14 @@ pub fn node_port(port: i32) -> String {
     format!("{NODE_PORTS}{port}")
 }
 
-/// Checks that the store's readers can read a value under a key; `None` is a deletion.
+/// Checks that `key` is a valid store key and that `value` decodes to the object that the key names. `None` is a
+/// deletion.
 pub fn check(key: &str, value: Option<&[u8]>) -> Result<(), String> {
     if [FENCES, SERVICE_ADDRESSES, NODE_PORTS].iter().any(|prefix| key.len() > prefix.len() && key.starts_with(prefix))
     {
         return Ok(());
     }
-    let (plural, rest) = key.split_once('/').ok_or("it is no key of the store")?;
+    let (plural, rest) = key.split_once('/').ok_or("not a store key")?;
     let (name, group) = plural.split_once('.').unwrap_or((plural, ""));
     let Some(kind) = Kind::find(group, name).filter(|kind| kind.stored() == *kind) else {
         return check_custom(plural, rest, value);
@@ -62,31 +63,31 @@ pub fn check(key: &str, value: Option<&[u8]>) -> Result<(), String> {
         Scope::Cluster => 1,
     };
     if parts != wanted || rest.split('/').count() != wanted {
-        return Err("it does not name one object".to_owned());
+        return Err("the key does not name exactly one object".to_owned());
     }
     match value.map(|value| Object::decode(kind, value)) {
-        Some(Err(error)) => Err(format!("its value cannot be read: {error}")),
+        Some(Err(error)) => Err(format!("failed to decode the value: {error}")),
         Some(Ok(found)) if object(kind, &found.meta().namespace, &found.meta().name) != key => {
-            Err("its value is another object".to_owned())
+            Err("the value is a different object than the key names".to_owned())
         }
         Some(Ok(_)) | None => Ok(()),
     }
 }
 
-/// Checks an object of a custom kind, whatever its definition says.
+/// Checks the key and metadata of a custom object, without its CRD.
 fn check_custom(plural: &str, rest: &str, value: Option<&[u8]>) -> Result<(), String> {
-    let (plural, group) = plural.split_once('.').filter(|(_, group)| group.contains('.')).ok_or("it is of no kind")?;
+    let (plural, group) = plural.split_once('.').filter(|(_, group)| group.contains('.')).ok_or("the key has no valid kind")?;
     if !names::dns1035_label(plural).is_empty() || !names::dns1123_subdomain(group).is_empty() {
-        return Err("it is of no kind".to_owned());
+        return Err("the key has no valid kind".to_owned());
     }
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));
     if name.is_empty() || name.contains('/') || (namespace.is_empty() && rest.contains('/')) {
-        return Err("it does not name one object".to_owned());
+        return Err("the key does not name exactly one object".to_owned());
     }
     let Some(value) = value else { return Ok(()) };
-    let found = CustomObject::metadata_of(value).map_err(|problem| format!("its value cannot be read: {problem}"))?;
+    let found = CustomObject::metadata_of(value).map_err(|problem| format!("failed to decode the value: {problem}"))?;
     if found.namespace != namespace || found.name != name {
-        return Err("its value is another object".to_owned());
+        return Err("the value is a different object than the key names".to_owned());
     }
     Ok(())
 }

@@ -1,11 +1,12 @@
 //! The apiserver: a Raft-replicated store of Kubernetes objects.
 //!
-//! A request passes `front`, which knows its caller and keeps everybody to a share, and arrives at `grpc` or `rest`. Both
-//! call `handlers` on behalf of the caller. `authorization` permits it, `dynamic_admission` asks the users' webhooks and
-//! policies, `registry` has `admission` decide the change and writes it through `raft` into the `store`, and `watch` reports
-//! it to everyone. `streams` carries the input and output of containers.
+//! A request first passes through `front`, which authenticates the caller and limits concurrent requests, and then
+//! reaches `grpc` or `rest`. Both call `handlers` on behalf of the caller. `authorization` checks permissions, and
+//! `dynamic_admission` runs user-defined webhooks and policies. `registry` calls `admission` to compute the change and
+//! writes it through `raft` to the `store`. `watch` then sends the change to watchers. `streams` carries container
+//! input and output.
 
-// This crate reads numbers from outside. Tests may count on their own.
+// This crate handles untrusted numbers, so arithmetic must be checked. Tests are exempt.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod admission;

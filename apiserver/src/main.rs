@@ -1,10 +1,10 @@
-//! The apiserver's process.
+//! The entry point of the apiserver.
 
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// With glibc's allocator, a busy apiserver spent more than a quarter of its time in it (docs/benchmarks.md).
+/// With glibc's allocator, a busy apiserver spends more than a quarter of its time allocating (docs/benchmarks.md).
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

@@ -17,7 +17,7 @@ const BUCKETS: u16 = 16;
 /// The result of a proposal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EncodeLabelValue)]
 pub enum Outcome {
-    /// A quorum has it on disk, and it is applied.
+    /// The proposal is durable on a quorum and applied.
     Applied,
     /// A comparison failed: nothing was changed.
     Refused,
@@ -68,9 +68,9 @@ pub struct Metrics {
     registry: Registry,
     /// Duration of log fsyncs.
     pub fsync: Timer,
-    /// Time to apply a batch of committed entries and show it to readers.
+    /// Time to apply a batch of committed entries and make it visible to readers.
     pub apply: Timer,
-    /// Time from a proposal of a client of this member until it is applied here.
+    /// Time from when this member proposes a write until it applies the write.
     pub commit: Timer,
     proposals: Family<Labels, Counter>,
     /// Leader changes that this member has seen.
@@ -120,7 +120,7 @@ impl Metrics {
             registry.register_with_unit(name, help, Unit::Seconds, timer.0.clone());
         };
         timer("log_fsync_duration", "Duration of Raft log fsyncs", &self.fsync);
-        timer("apply_duration", "Time to apply a batch of committed entries and show it to readers", &self.apply);
+        timer("apply_duration", "Time to apply a batch of committed entries and make it visible to readers", &self.apply);
         timer("commit_duration", "Time from a proposal made here until it is applied here", &self.commit);
         registry.register("proposals", "Proposals made here, by outcome", self.proposals.clone());
         registry.register("raft_leader_changes", "Leader changes seen by this member", self.leader_changes.clone());
@@ -129,7 +129,7 @@ impl Metrics {
         let mut gauge = |name, help, gauge: &Gauge| registry.register(name, help, gauge.clone());
         gauge("watchers", "Open watches", &self.watchers);
         gauge("raft_term", "Current Raft term", &self.term);
-        gauge("raft_is_leader", "1 if this member leads, else 0", &self.is_leader);
+        gauge("raft_is_leader", "1 if this member is the leader, else 0", &self.is_leader);
         gauge("store_revision", "Current revision of the store", &self.revision);
         gauge("store_objects", "Objects in the store, including bookkeeping", &self.objects);
         let mut bytes = |name, help, gauge: &Gauge| {

@@ -1,4 +1,4 @@
-//! The program `apiserver`.
+//! The command line of the `apiserver` binary.
 
 use std::process::ExitCode;
 
@@ -27,16 +27,16 @@ enum Command {
     },
     /// Print a summary of a snapshot as JSON
     Summary(SummaryArgs),
-    /// Create the data of a member of a new group from a snapshot
+    /// Initialize a member's data for a new group from a snapshot
     Restore(RestoreFlags),
-    /// Make a snapshot of the state that a journal has at a revision
+    /// Write a snapshot of a journal's state at a revision
     Extract(ExtractArgs),
-    /// Damage the log of a member that is not running, as a power cut in the middle of a write does
+    /// Simulate a torn write in the log of a stopped member, as after a power loss
     #[command(hide = true)]
     Tear(TearArgs),
 }
 
-/// Does what the command line says.
+/// Parses the command line and runs the subcommand.
 #[must_use]
 pub fn main() -> ExitCode {
     match Arguments::parse().command {

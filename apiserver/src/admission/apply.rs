@@ -9,7 +9,7 @@ use squall_api::{Error, Object};
 use super::patch::expected;
 use crate::request::ResourceRef;
 
-/// The manager's name, the subresource that it writes, and the current time.
+/// The field manager's name, the subresource being written, and the current time.
 type Who<'a> = (&'a str, &'a str, Time);
 
 /// Applies a configuration to the stored object.
@@ -35,7 +35,7 @@ pub fn apply(
         return Err(Error::modified(stored.kind(), &meta.name));
     }
     refuse_undeclared(stored, config)?;
-    // Unknown fields in the configuration are reported as they are for a whole object.
+    // Report unknown fields in the configuration in the same way as for a whole object.
     let warnings = from_json(expected(stored), config.clone(), validation)?.warnings;
     refuse_ambiguities(stored, config)?;
     let (name, subresource, now) = who;
@@ -45,19 +45,19 @@ pub fn apply(
     Ok(Decoded { object, warnings })
 }
 
-/// Kubernetes: a field that the schema does not declare has no owner, whatever `fieldValidation` says.
+/// Rejects fields that the schema does not declare. Kubernetes does so regardless of `fieldValidation`.
 fn refuse_undeclared(stored: &Object, config: &Value) -> Result<(), Error> {
     let fields = unknown_fields(expected(stored), config);
     let problems: Vec<String> = fields.iter().map(|field| format!(".{field}: field not declared in schema")).collect();
     refuse_untyped(stored, &problems)
 }
 
-/// An element that a configuration has twice has no one value, and one without keys is nobody's. Kubernetes answers 500.
+/// Rejects duplicate list elements and elements without merge keys. Kubernetes responds with 500.
 fn refuse_ambiguities(stored: &Object, config: &Value) -> Result<(), Error> {
     refuse_untyped(stored, &ambiguities(stored.kind(), stored.version().map(AsRef::as_ref), config))
 }
 
-/// Fails if a configuration is none of the object's type.
+/// Fails with Kubernetes' "typed patch object" error unless `problems` is empty.
 fn refuse_untyped(stored: &Object, problems: &[String]) -> Result<(), Error> {
     let list = match problems {
         [] => return Ok(()),
@@ -74,8 +74,8 @@ fn refuse_untyped(stored: &Object, problems: &[String]) -> Result<(), Error> {
     )))
 }
 
-/// Returns the configuration of an object that a scale stands for: the wanted number of replicas, if it has one, where the
-/// object's kind has it.
+/// Converts an applied `Scale` to a configuration of the scaled object. The desired replica count, if set, is written
+/// to the kind's replicas path.
 pub fn config_of_scale(stored: &Object, scale: &Value) -> Value {
     let place = stored.version().and_then(|version| version.scale());
     let path = place.map_or(".spec.replicas", |place| place.spec_replicas_path.as_str());
@@ -93,7 +93,7 @@ pub fn config_of_scale(stored: &Object, scale: &Value) -> Value {
     config
 }
 
-/// Returns the object that a configuration creates when none exists.
+/// Applies a configuration when the object does not exist yet, and returns the object to create.
 pub fn apply_to_nothing(
     resource: &ResourceRef,
     config: &Value,

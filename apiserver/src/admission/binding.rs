@@ -1,4 +1,4 @@
-//! A pod's binding to a node, as a request describes it (Kubernetes: `BindingREST`).
+//! Admission of a `Binding`, which assigns a pod to a node (Kubernetes: `BindingREST`).
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Binding, Pod};
@@ -8,7 +8,7 @@ use squall_api::{Error, Kind, meta};
 use super::update::bind;
 use crate::request::ResourceRef;
 
-/// Checks what a binding says of itself. Empty names are those of the request.
+/// Validates a binding. An empty name or namespace defaults to the value in the request.
 pub fn check_binding(pod: &ResourceRef, Binding { metadata, target }: &Binding) -> Result<(), Error> {
     if !metadata.name.is_empty() && metadata.name != pod.name {
         return Err(Error::bad_request("name in URL does not match name in Binding object"));
@@ -27,13 +27,13 @@ pub fn check_binding(pod: &ResourceRef, Binding { metadata, target }: &Binding) 
     let texts: Vec<String> = errors.iter().map(ToString::to_string).collect();
     match texts.as_slice() {
         [] => Ok(()),
-        // Kubernetes answers so: without a reason.
+        // Kubernetes returns this error without a `reason`.
         [one] => Err(Error::unexplained(one.clone())),
         many => Err(Error::unexplained(format!("[{}]", many.join(", ")))),
     }
 }
 
-/// Returns the pod with the node, the annotations and the labels of its binding.
+/// Returns the pod with the binding's node, annotations and labels applied.
 pub fn bound(pod: &Pod, Binding { metadata, target }: &Binding, now: Timestamp) -> Result<Pod, Error> {
     meta::validate_update(Kind::Pod, metadata, &pod.metadata)?;
     let mut bound = bind(pod, &target.name, now)?;

@@ -1,5 +1,5 @@
-//! The classes that a new pod names (Kubernetes: the admission plugins Priority and RuntimeClass), and those that are
-//! taken if an object names none.
+//! Applies the classes that a new pod refers to (Kubernetes: the Priority and RuntimeClass admission plugins), and
+//! selects the default class for objects that specify none.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use squall_api::core::v1::{Pod, Toleration};
 use squall_api::kinds::KeptObject;
 use squall_api::quantity::Quantity;
 
-/// Gives a new pod the priority of its class; without one it is 0. The error says why it cannot have it.
+/// Sets a new pod's priority from its PriorityClass, or to 0 without a class. Fails if the pod has conflicting values.
 pub fn set_priority(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), String> {
     const RULE: &str = "must not be provided in pod spec; priority admission controller computed";
     let value = class.and_then(|class| class.at("value")?.as_i64()).unwrap_or_default();
@@ -37,7 +37,8 @@ pub fn set_priority(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), Str
     Ok(())
 }
 
-/// Gives a new pod what its runtime needs, and the nodes that have it. The error says why it cannot run.
+/// Adds the RuntimeClass's overhead, node selector and tolerations to a new pod. Fails if the pod has conflicting
+/// values.
 pub fn set_runtime(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), String> {
     let overhead = class.and_then(|class| class.at("overhead.podFixed"));
     let overhead: Option<BTreeMap<String, Quantity>> = overhead.and_then(|fixed| Deserialize::deserialize(fixed).ok());
@@ -69,11 +70,11 @@ pub fn set_runtime(pod: &mut Pod, class: Option<&KeptObject>) -> Result<(), Stri
     Ok(())
 }
 
-/// Returns the class that is used where an object names none: the newest, if several are marked so.
+/// Returns the name of the default class. If several classes are marked as default, the newest wins.
 #[must_use]
 pub fn default_class(classes: Vec<KeptObject>) -> Option<String> {
     let age = |class: &KeptObject| {
-        // Kubernetes: of two that are as old, the first by name.
+        // Kubernetes: ties are broken by name, in ascending order.
         (class.metadata.creation_timestamp.seconds, std::cmp::Reverse(class.metadata.name.clone()))
     };
     classes.into_iter().filter(KeptObject::is_default_class).max_by_key(age).map(|class| class.metadata.name)

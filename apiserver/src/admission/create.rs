@@ -5,7 +5,7 @@ use squall_api::field::Errors;
 use squall_api::metav1::v1::Time;
 use squall_api::{Error, Object, meta};
 
-/// Values for a new object that a pure function cannot produce.
+/// The non-deterministic inputs for creating an object.
 #[derive(Debug, Clone)]
 pub struct Birth {
     /// Becomes `metadata.uid`.
@@ -14,11 +14,11 @@ pub struct Birth {
     pub now: Timestamp,
     /// Seeds the random suffix of a generated name.
     pub seed: u64,
-    /// Whether it is only tried, and never reaches the store.
+    /// Whether the request is a dry run, which never reaches the store.
     pub dry_run: bool,
 }
 
-/// Returns the object as it is to be stored, or all validation errors at once.
+/// Returns the object to store, or all validation errors at once.
 pub fn create(mut object: Object, birth: &Birth) -> Result<Object, Error> {
     let kind = object.kind();
     let metadata = object.meta_mut();
@@ -41,7 +41,7 @@ pub fn create(mut object: Object, birth: &Birth) -> Result<Object, Error> {
     if !errors.is_empty() {
         return Err(Error::invalid(kind, &object.meta().name, &errors));
     }
-    // Kubernetes: the store refuses it, last of all.
+    // Checked last, because in Kubernetes the storage layer makes this check.
     if has_version && !birth.dry_run {
         return Err(Error::bad_request("resourceVersion should not be set on objects to be created"));
     }

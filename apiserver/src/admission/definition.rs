@@ -1,5 +1,6 @@
-//! The apiserver settles definitions by itself: it accepts the names of a custom kind, lets it be used, and lets a
-//! deleted definition go after its objects (Kubernetes: the naming, establishing and finalizing controllers).
+//! Reconciles CustomResourceDefinitions inside the apiserver: accepts their names, establishes them, and removes the
+//! finalizer of a deleted CRD once its objects are gone (Kubernetes: the naming, establishing and finalizing
+//! controllers).
 
 use std::collections::BTreeSet;
 
@@ -7,14 +8,14 @@ use jiff::Timestamp;
 use squall_api::apiextensions::v1::{CustomResourceDefinition, CustomResourceDefinitionNames};
 use squall_api::kinds::{CUSTOM_RESOURCE_CLEANUP, condition, has_condition, set_condition};
 
-/// Whether a deleted definition still waits for its objects to go.
+/// Returns whether a deleted CRD is still waiting for its objects to be deleted.
 #[must_use]
 pub fn awaits_objects(definition: &CustomResourceDefinition) -> bool {
     let is_held = || definition.metadata.finalizers.iter().any(|finalizer| finalizer == CUSTOM_RESOURCE_CLEANUP);
     definition.metadata.deletion_timestamp.is_some() && is_held()
 }
 
-/// Whether [`settle`] would change nothing, as for most definitions.
+/// Returns whether [`reconcile_definition`] would change nothing, which is the common case.
 #[must_use]
 pub fn is_settled(definition: &CustomResourceDefinition) -> bool {
     if definition.metadata.deletion_timestamp.is_some() {
@@ -24,8 +25,8 @@ pub fn is_settled(definition: &CustomResourceDefinition) -> bool {
         && ["NamesAccepted", "Established"].iter().all(|name| has_condition(definition, name))
 }
 
-/// Returns a definition with the status that it has beside the other ones of its group. `has_objects` matters for a
-/// deleted one.
+/// Returns the CRD with an updated status, given the other CRDs of its group. `has_objects` only matters for a deleted
+/// CRD.
 #[must_use]
 pub fn settle(
     definition: &CustomResourceDefinition,
@@ -60,14 +61,14 @@ pub fn settle(
     settled
 }
 
-/// Whether the service that converts objects is to be known by something that is no certificate.
+/// Returns whether the conversion webhook's CA bundle is set but contains no certificate.
 fn has_invalid_ca(definition: &CustomResourceDefinition) -> bool {
     let webhook = definition.spec.conversion.as_ref().and_then(|conversion| conversion.webhook.as_ref());
     let bundle = webhook.and_then(|webhook| Some(webhook.client_config.as_ref()?.ca_bundle.as_slice()));
     bundle.is_some_and(|ca| !ca.is_empty() && !String::from_utf8_lossy(ca).contains("-----BEGIN CERTIFICATE-----"))
 }
 
-/// The names that other definitions of the group have been given.
+/// The names already accepted for other CRDs of the group.
 #[derive(Default)]
 struct Taken<'a> {
     resources: BTreeSet<&'a str>,
@@ -86,7 +87,7 @@ impl<'a> Taken<'a> {
     }
 }
 
-/// Gives a definition those of its names that are free. Kubernetes: the last conflict is the one that is reported.
+/// Accepts the names of a CRD that are not in use. As in Kubernetes, only the last conflict is reported.
 fn accept_names(definition: &mut CustomResourceDefinition, others: &[&CustomResourceDefinition], now: Timestamp) {
     let (wanted, before) = (definition.spec.names.clone(), definition.status.accepted_names.clone());
     let taken = Taken::by(others);
@@ -173,15 +174,15 @@ mod tests {
         assert_eq!(first.status.accepted_names, first.spec.names);
         let accepted = ["Established", "True", "the initial names have been accepted"];
         assert_eq!(conditions(&first), [["NamesAccepted", "True", "no conflicts found"], accepted]);
-        assert!(is_settled(&first) && settled(&first, &[]) == first, "nothing is left to be done");
+        assert!(is_settled(&first) && settled(&first, &[]) == first, "a second reconcile changes nothing");
 
         let second = settled(&definition("wadgets", "Widget"), &[&first]);
         let refused = ["Established", "False", "not all names are accepted"];
         assert_eq!(conditions(&second), [["NamesAccepted", "False", "\"w\" is already in use"], refused]);
         let names = &second.status.accepted_names;
         assert_eq!((names.plural.as_str(), names.kind.as_str()), ("wadgets", ""));
-        assert!(!is_settled(&second) && settled(&second, &[&first]) == second, "it waits for its names");
-        assert_eq!(conditions(&settled(&second, &[]))[1], accepted, "once they are free");
+        assert!(!is_settled(&second) && settled(&second, &[&first]) == second, "the CRD waits for its names");
+        assert_eq!(conditions(&settled(&second, &[]))[1], accepted, "established once the names are free");
     }
 
     #[test]
@@ -204,7 +205,7 @@ mod tests {
     fn the_objects_go_before_the_definition() {
         let mut leaving = settled(&definition("widgets", "Widget"), &[]);
         leaving.metadata.deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
-        assert!(is_settled(&leaving), "another controller's work is not done");
+        assert!(is_settled(&leaving), "other finalizers are ignored");
         leaving.metadata.finalizers.push(CUSTOM_RESOURCE_CLEANUP.to_owned());
         assert!(awaits_objects(&leaving) && !is_settled(&leaving));
         let held = settle(&leaving, &[], true, Timestamp::UNIX_EPOCH);

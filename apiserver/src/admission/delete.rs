@@ -54,7 +54,7 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
         && meta.deletion_timestamp.is_none()
         && !definition.metadata.finalizers.iter().any(|finalizer| finalizer == CUSTOM_RESOURCE_CLEANUP)
     {
-        // From the first moment: its objects go before it.
+        // Add the finalizer on the first delete, so that the CRD's objects are deleted before the CRD.
         definition.metadata.finalizers.push(CUSTOM_RESOURCE_CLEANUP.to_owned());
     }
     let grace = grace_period(object, options);
@@ -64,10 +64,10 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     }
     let requested = request_time(object).unwrap_or(now);
     let deadline = shifted(requested, grace);
-    // Kubernetes: a time that is over leaves one second, unless none was requested.
+    // Kubernetes: if the deadline has passed, the grace period is one second, unless zero was requested.
     let grace = if deadline < now { grace.min(1) } else { grace };
-    // A later request may only shorten the time, also when that is over: an object with a grace period of zero goes with its
-    // last finalizer.
+    // A later request may only shorten the grace period, even after the deadline has passed. An object with a grace
+    // period of zero is removed together with its last finalizer.
     let shortens = options.grace_period.is_some() && meta.deletion_grace_period_seconds.is_some_and(|old| grace < old);
     if first_time || shortens {
         let new = marked.meta_mut();
@@ -94,10 +94,10 @@ pub fn delete(object: &Object, options: &DeleteOptions, now: Timestamp) -> Resul
     if marked == *object { Ok(Deletion::Nothing) } else { Ok(Deletion::Mark(Box::new(marked))) }
 }
 
-/// Returns a pod as it is seen for the moment before it is removed: being deleted, with no time left. `None` if a delete does
-/// not remove it at once, or if it is marked already.
+/// Returns the pod marked for deletion with a zero grace period, to be stored just before it is removed. Returns `None`
+/// if the delete does not remove the pod immediately, or if the pod is already marked.
 ///
-/// Kubernetes: whoever watches a pod learns of its deletion before it is gone, also if no node has it.
+/// Kubernetes: watchers see a pod's `deletionTimestamp` before its removal, even if the pod is unscheduled.
 pub fn marked_first(object: &Object, options: &DeleteOptions, now: Timestamp) -> Result<Option<Object>, Error> {
     let is_marked = object.meta().deletion_timestamp.is_some();
     if is_marked || object.kind() != Kind::Pod || delete(object, options, now)? != Deletion::Remove {
@@ -111,14 +111,14 @@ pub fn marked_first(object: &Object, options: &DeleteOptions, now: Timestamp) ->
     Ok(Some(marked))
 }
 
-/// Whether finalizers hold the object once it is deleted. Those of a namespace's content are in its spec.
+/// Returns whether finalizers block the object's removal. A namespace also has finalizers in its spec.
 #[must_use]
 pub fn has_finalizers(object: &Object) -> bool {
     let holds_content = matches!(object, Object::Namespace(namespace) if !namespace.spec.finalizers.is_empty());
     holds_content || !object.meta().finalizers.is_empty()
 }
 
-/// Returns the grace period in seconds. It is 0 unless the object is a pod that is bound to a node and has not ended.
+/// Returns the grace period in seconds. It is 0 unless the object is a non-terminal pod that is bound to a node.
 fn grace_period(object: &Object, options: &DeleteOptions) -> i64 {
     let Object::Pod(pod) = object else { return 0 };
     if pod.spec.node_name.is_empty() || is_pod_terminal(pod) {
@@ -209,10 +209,10 @@ mod tests {
         assert_eq!(delete(&pod, &grace(0), at(110)).unwrap(), Deletion::Remove);
     }
 
-    /// A kubelet asks for the end when the pod's time is over. Its finalizers may be removed later than that.
+    /// The kubelet sends the final delete when the grace period is over. Finalizers may be removed after that.
     #[test]
     fn a_pod_that_has_ended_goes_with_its_last_finalizer() {
-        let Object::Pod(mut pod) = running_pod() else { panic!("it is a pod") };
+        let Object::Pod(mut pod) = running_pod() else { panic!("expected a pod") };
         pod.metadata.finalizers.push("mine/x".to_owned());
         let ending = marked(&Object::Pod(pod), &DeleteOptions::default(), 100);
         for now in [110, 130, 200] {
@@ -221,14 +221,14 @@ mod tests {
             assert_eq!(ended.meta().deletion_timestamp.map(|time| time.seconds), Some(now));
         }
         let longer = marked(&running_pod(), &grace(60), 100);
-        assert_eq!(delete(&longer, &DeleteOptions::default(), at(110)).unwrap(), Deletion::Nothing, "it names no time");
+        assert_eq!(delete(&longer, &DeleteOptions::default(), at(110)).unwrap(), Deletion::Nothing, "the request has no grace period");
     }
 
-    /// Such a pod stopped two apiservers.
+    /// Regression test: an overflowing grace period must not panic the apiserver.
     #[test]
     fn no_grace_period_is_too_long_to_count() {
         for seconds in [i64::MIN, -1, i64::MAX - 1, i64::MAX] {
-            let Object::Pod(mut pod) = running_pod() else { panic!("it is a pod") };
+            let Object::Pod(mut pod) = running_pod() else { panic!("expected a pod") };
             pod.spec.termination_grace_period_seconds = Some(seconds);
             for options in [DeleteOptions::default(), grace(seconds)] {
                 let once = marked(&Object::Pod(pod.clone()), &options, 100);

@@ -1,5 +1,5 @@
-//! The limits of a namespace (Kubernetes: the admission plugin LimitRanger): what containers request if they do not say
-//! so, and how much containers, pods and claims may ask for.
+//! LimitRanges (Kubernetes: the LimitRanger admission plugin): default requests and limits for containers, and bounds
+//! for containers, pods and PersistentVolumeClaims.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +10,7 @@ use squall_api::quantity::{self, Milli, Quantity};
 
 use super::quota::sums;
 
-/// Amounts by resource.
+/// Quantities by resource name.
 type List = BTreeMap<String, Quantity>;
 
 const NOTE: &str = "kubernetes.io/limit-ranger";
@@ -37,7 +37,7 @@ impl Limits {
     }
 }
 
-/// Gives the containers of a new pod the requests and limits that they leave out, and notes which.
+/// Sets the default requests and limits on the containers of a new pod, and records them in an annotation.
 pub fn fill_resources(pod: &mut Pod, limits: &[Limits]) {
     let (mut requests, mut most) = (List::new(), List::new());
     for of in limits.iter().filter(|of| of.r#type == CONTAINER) {
@@ -67,7 +67,7 @@ pub fn fill_resources(pod: &mut Pod, limits: &[Limits]) {
     }
 }
 
-/// Returns what is wrong with a pod by these limits.
+/// Returns the pod's violations of `limits`.
 #[must_use]
 pub fn pod_problems(pod: &Pod, limits: &[Limits]) -> Vec<String> {
     let mut problems = Vec::new();
@@ -88,7 +88,7 @@ pub fn pod_problems(pod: &Pod, limits: &[Limits]) -> Vec<String> {
     problems
 }
 
-/// Returns what is wrong with a claim by these limits.
+/// Returns the PersistentVolumeClaim's violations of `limits`.
 #[must_use]
 pub fn claim_problems(claim: &KeptObject, limits: &[Limits]) -> Vec<String> {
     let requests = claim.at("spec.resources.requests").and_then(|requests| List::deserialize(requests).ok());

@@ -1,4 +1,4 @@
-//! Admission: what happens to an object between the request and the store. All functions are pure.
+//! Admission: defaults, validates and mutates an object before it is stored. All functions are pure.
 
 mod apply;
 mod binding;

@@ -13,7 +13,7 @@ use crate::request::{ResourceRef, Subresource};
 
 const LEASES: &str = "kube-node-lease";
 
-/// Lets a kubelet use only its own objects. Other callers pass. `old` is the stored object, if any.
+/// Restricts a kubelet to its own objects. Other callers are allowed. `old` is the stored object, if any.
 pub fn restrict_node(caller: &Caller, resource: &ResourceRef, old: Option<&Object>) -> Result<(), Error> {
     let Some(node) = caller.node() else { return Ok(()) };
     let refuse = |detail: &str| Err(Error::forbidden(resource.kind, &resource.name, detail));
@@ -35,8 +35,8 @@ pub fn restrict_node(caller: &Caller, resource: &ResourceRef, old: Option<&Objec
     }
 }
 
-/// Lets a kubelet change nothing that steers pods to its node or gives them to others: labels that the cluster's owner
-/// sets, taints, owner references, and the labels of pods. Other callers pass.
+/// Prevents a kubelet from changing fields that affect scheduling or ownership: administrator-owned node labels,
+/// taints, owner references and pod labels. Other callers are allowed.
 pub fn restrict_node_change(
     caller: &Caller,
     resource: &ResourceRef,
@@ -69,7 +69,7 @@ pub fn restrict_node_change(
         {
             refuse(format!("node {node:?} cannot update labels through pod status"))
         }
-        // Stored roles may permit a node more than its own role does.
+        // Stored RBAC roles may grant a node more than the built-in node role does.
         (Object::Pod(_), None) => {
             refuse(format!("pod does not have {MIRROR:?} annotation, node {node:?} can only create mirror pods"))
         }
@@ -80,10 +80,10 @@ pub fn restrict_node_change(
     }
 }
 
-/// The mark of a pod that a node's own file describes. There are none here.
+/// The annotation of a mirror pod. Squall has no static pods, and therefore no mirror pods.
 const MIRROR: &str = "kubernetes.io/config.mirror";
 
-/// Whether a pod differs from an earlier one by its deletion at most.
+/// Returns whether two versions of a pod are equal apart from deletion.
 fn is_same(new: &Pod, old: &Pod) -> bool {
     let (meta, before) = (&new.metadata, &old.metadata);
     new.spec == old.spec
@@ -91,7 +91,7 @@ fn is_same(new: &Pod, old: &Pod) -> bool {
         && (&meta.owner_references, &meta.finalizers) == (&before.owner_references, &before.finalizers)
 }
 
-/// Labels that a kubelet may set on its own Node although they are Kubernetes' own (Kubernetes: `IsKubeletLabel`).
+/// Labels in Kubernetes' reserved namespaces that a kubelet may set on its own Node (Kubernetes: `IsKubeletLabel`).
 const KUBELET_LABELS: [&str; 12] = [
     "kubernetes.io/hostname",
     "kubernetes.io/os",
@@ -109,7 +109,7 @@ const KUBELET_LABELS: [&str; 12] = [
 /// Namespaces whose labels a kubelet may set.
 const KUBELET_NAMESPACES: [&str; 2] = ["kubelet.kubernetes.io", "node.kubernetes.io"];
 
-/// Returns the labels that differ and that a kubelet may not touch.
+/// Returns the changed labels that a kubelet may not modify.
 fn forbidden_labels(before: &BTreeMap<String, String>, after: &BTreeMap<String, String>) -> Vec<String> {
     let keys: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
     let changed = keys.into_iter().filter(|key| before.get(*key) != after.get(*key));
@@ -125,8 +125,8 @@ fn is_forbidden(label: &str) -> bool {
     is_in("node-restriction.kubernetes.io") || ((is_in("kubernetes.io") || is_in("k8s.io")) && !is_own)
 }
 
-/// Lets a kubelet list and watch only the pods of its node (Kubernetes: the node authorizer with selectors). Other callers
-/// pass.
+/// Restricts a kubelet's lists and watches to the pods of its node (Kubernetes: the node authorizer with selectors).
+/// Other callers are allowed.
 pub fn restrict_node_list(caller: &Caller, resource: &ResourceRef, fields: &str) -> Result<(), Error> {
     let Some(node) = caller.node().filter(|_| resource.kind == Kind::Pod) else { return Ok(()) };
     let is_own = |term: &str| {
@@ -140,7 +140,8 @@ pub fn restrict_node_list(caller: &Caller, resource: &ResourceRef, fields: &str)
     Err(Error::forbidden(resource.kind, &resource.name, detail))
 }
 
-/// Lets a kubelet read only the pods of its node (Kubernetes: the node authorizer with selectors). Other callers pass.
+/// Restricts a kubelet's gets to the pods of its node (Kubernetes: the node authorizer with selectors). Other callers
+/// are allowed.
 pub fn restrict_node_get(caller: &Caller, resource: &ResourceRef, found: &Any) -> Result<(), Error> {
     let Some(node) = caller.node().filter(|_| resource.kind == Kind::Pod) else { return Ok(()) };
     match Object::from_any(found)? {
@@ -149,24 +150,24 @@ pub fn restrict_node_get(caller: &Caller, resource: &ResourceRef, found: &Any) -
     }
 }
 
-/// An object that is none of the node's business.
+/// Returns the error for an object that is unrelated to the node.
 #[must_use]
 pub fn no_relationship(node: &str, resource: &ResourceRef) -> Error {
     let detail = format!("no relationship found between node '{node}' and this object");
     Error::forbidden(resource.kind, &resource.name, &detail)
 }
 
-/// The kinds of what pods keep their data in.
+/// The plural names of the storage kinds.
 const CLAIMS: &str = "persistentvolumeclaims";
 const VOLUMES: &str = "persistentvolumes";
 
-/// Whether a kubelet may read an object of this kind only if one of its pods reads from it.
+/// Returns whether a kubelet may read an object of this kind only if one of its pods references the object.
 #[must_use]
 pub fn belongs_to_pods(kind: Kind) -> bool {
     matches!(kind, Kind::ConfigMap | Kind::Secret) || kind.info().plural == CLAIMS || is_volume(kind)
 }
 
-/// Whether objects of this kind are persistent volumes.
+/// Returns whether the kind is PersistentVolume.
 #[must_use]
 pub fn is_volume(kind: Kind) -> bool {
     kind.info().plural == VOLUMES
@@ -181,14 +182,14 @@ pub fn claim_of(volume: &Object) -> Option<ResourceRef> {
     Some(ResourceRef::object(kind, text("spec.claimRef.namespace")?, text("spec.claimRef.name")?))
 }
 
-/// Whether the pod reads from this config map or secret, or uses this claim.
+/// Returns whether the pod references this ConfigMap, Secret or PersistentVolumeClaim.
 #[must_use]
 pub fn reads_from(pod: &Pod, resource: &ResourceRef) -> bool {
     if resource.kind.info().plural == CLAIMS {
         return pod.spec.volumes.iter().any(|volume| {
             let source = &volume.volume_source;
             let named = source.persistent_volume_claim.as_ref().map(|claim| claim.claim_name.as_str());
-            // A claim that lives as long as its pod is named for both.
+            // The claim of an ephemeral volume is named `<pod>-<volume>`.
             let own =
                 || source.ephemeral.is_some() && resource.name == format!("{}-{}", pod.metadata.name, volume.name);
             named == Some(resource.name.as_str()) || own()

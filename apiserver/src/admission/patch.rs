@@ -8,7 +8,7 @@ use squall_api::patch::{Patch, PatchType, Problem};
 use squall_api::{Error, Object};
 use squall_proto::schema::Message;
 
-/// Reads a patch of this content type.
+/// Parses a patch of the given content type.
 pub fn read_patch(content_type: &str, bytes: &[u8]) -> Result<Patch, Error> {
     Patch::parse(PatchType::parse(content_type)?, bytes).map_err(refused)
 }
@@ -16,7 +16,7 @@ pub fn read_patch(content_type: &str, bytes: &[u8]) -> Result<Patch, Error> {
 /// Applies the patch to the stored object. The result has the patch's resource version, if the patch sets one.
 pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Result<Decoded, Error> {
     if stored.kind().is_custom() && matches!(patch, Patch::Strategic(_)) {
-        // Kubernetes: there is no strategy without a type.
+        // Kubernetes: strategic merge patches need a built-in type.
         return Err(Error::unsupported_patch_type());
     }
     let before = stored.to_json();
@@ -43,7 +43,7 @@ pub fn patch(stored: &Object, patch: &Patch, validation: FieldValidation) -> Res
     Ok(decoded)
 }
 
-/// Returns the kind and the rules that a new form of a stored object must have.
+/// Returns the kind and the schema that an updated version of `stored` must match.
 pub(super) fn expected(stored: &Object) -> Expected<'_> {
     Expected { kind: stored.kind(), version: stored.version() }
 }

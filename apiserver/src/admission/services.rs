@@ -1,4 +1,4 @@
-//! Cluster IPs and node ports: which ones a service claims, and which ones a new service gets.
+//! Allocation of cluster IPs and node ports to services.
 
 use std::collections::HashSet;
 use std::net::Ipv4Addr;
@@ -28,7 +28,7 @@ impl Range {
         Self::of(text.parse()?)
     }
 
-    /// Returns the range with these addresses: 4 to 2^20 of them.
+    /// Creates a range from a CIDR, which must contain between 4 and 2^20 addresses.
     pub fn of(cidr: Cidr) -> Result<Self, String> {
         match cidr.bits() {
             bits @ 2..=20 => Ok(Self { base: u32::from(cidr.base()), bits }),
@@ -42,13 +42,13 @@ impl Range {
         Ipv4Addr::from(self.base.saturating_add(number))
     }
 
-    /// Returns the offsets of the addresses that services may have: neither the first nor the last one.
+    /// Returns the offsets available to services: all except the first and the last.
     fn offsets(&self) -> std::ops::Range<u32> {
         1..(1_u32 << self.bits).saturating_sub(1)
     }
 
-    /// Whether an address may be a pod's. A cluster has a /16: the range of services is at its beginning, and nodes with
-    /// their pods are in its upper three quarters, each node at the first address of its /24.
+    /// Returns whether `address` can be a pod IP. A cluster has a /16 that starts with the service range. Nodes and
+    /// pods use the upper three quarters, and each node has the first address of its /24.
     #[must_use]
     pub fn may_be_pod(&self, address: Ipv4Addr) -> bool {
         let [_, _, third, last] = address.octets();
@@ -69,7 +69,7 @@ pub struct Claim {
     pub taken: Taken,
 }
 
-/// The field and value to report when a claim is refused.
+/// The field and value to report when a claim is rejected.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Taken {
     /// The cluster IP.
@@ -79,7 +79,7 @@ pub enum Taken {
 }
 
 impl Claim {
-    /// Returns Kubernetes' error for a refused claim.
+    /// Returns Kubernetes' error for a rejected claim.
     #[must_use]
     pub fn error(&self, service: &str) -> Error {
         let mut errors = Errors::default();
@@ -117,7 +117,8 @@ pub fn claims(service: &Service) -> Vec<Claim> {
     address.into_iter().chain(ports).collect()
 }
 
-/// Assigns the cluster IP and node ports that a service needs but does not name. `taken` reports whether a key exists.
+/// Allocates the cluster IP and node ports that a service needs but does not specify. `taken` reports whether a key
+/// exists.
 pub fn choose_addresses(
     service: &mut Service,
     range: Range,

@@ -11,7 +11,7 @@ use squall_api::kinds::{CustomObject, StatusUpdate, pod_spec, set_pod_condition}
 use squall_api::labels::Selector;
 use squall_api::{Error, Object, meta};
 
-/// Returns the object as it is to be stored in place of `old`, or its errors.
+/// Returns the object to store in place of `old`, or its validation errors.
 pub fn update(mut new: Object, old: &Object) -> Result<Object, Error> {
     let kind = old.kind();
     meta::validate_update(kind, new.meta(), old.meta())?;
@@ -38,8 +38,8 @@ fn forbid_new_finalizers(new: &Object, old: &Object, errors: &mut Errors) {
     }
 }
 
-/// Returns the stored object with the status and the metadata of `new`. Kubernetes: annotations, labels and finalizers
-/// may come with a status.
+/// Returns the stored object with the status and metadata of `new`. Kubernetes: a status update may also change
+/// annotations, labels and finalizers.
 pub fn update_status(new: Object, old: &Object) -> Result<Object, Error> {
     update_part(new, old, |new| {
         if new.prepare_status_update(old) == StatusUpdate::Unsupported {
@@ -49,7 +49,7 @@ pub fn update_status(new: Object, old: &Object) -> Result<Object, Error> {
     })
 }
 
-/// Returns the stored request for a certificate with the decision and the metadata of `new`.
+/// Returns the stored CertificateSigningRequest with the approval conditions and metadata of `new`.
 pub fn approve(new: Object, old: &Object) -> Result<Object, Error> {
     update_part(new, old, |new| match (new, old) {
         (Object::Kept(new), Object::Kept(old)) => {
@@ -76,7 +76,7 @@ fn update_part(
     if errors.is_empty() { Ok(new) } else { Err(Error::invalid(kind, &old.meta().name, &errors)) }
 }
 
-/// Returns the stored namespace with the finalizers of `new`, which hold it until it is empty.
+/// Returns the stored namespace with the `spec.finalizers` of `new`. These block removal until the namespace is empty.
 pub fn finalize(new: Object, old: &Object) -> Result<Object, Error> {
     meta::validate_update(old.kind(), new.meta(), old.meta())?;
     let mut kept = old.clone();
@@ -115,7 +115,7 @@ pub fn scale_of(object: &mut Object) -> Option<Scale> {
     Some(scale)
 }
 
-/// Returns the wanted and the actual number of replicas, and their selector.
+/// Returns the desired replicas, actual replicas and selector of a built-in workload.
 fn own_scale(object: &mut Object) -> Option<(i32, i32, String)> {
     let (replicas, selector) = match &*object {
         Object::Deployment(d) => (d.status.replicas, Selector::from_label_selector(d.spec.selector.as_ref())),
@@ -126,7 +126,7 @@ fn own_scale(object: &mut Object) -> Option<(i32, i32, String)> {
     Some((object.replicas_mut()?.unwrap_or(1), replicas, selector.unwrap_or_default().to_string()))
 }
 
-/// The same for a custom object, whose definition says where they are.
+/// Returns the desired replicas, actual replicas and selector of a custom object, from the paths in its CRD.
 fn custom_scale(object: &CustomObject) -> Option<(i32, i32, String)> {
     let places = object.version()?.scale()?;
     let number = |path: &str| object.at(path).and_then(Value::as_i64).and_then(|number| i32::try_from(number).ok());
@@ -138,7 +138,7 @@ fn custom_scale(object: &CustomObject) -> Option<(i32, i32, String)> {
     ))
 }
 
-/// Returns the path of the wanted number of replicas if a custom object has none there.
+/// Returns the `specReplicasPath` of a custom object if the object has no value there.
 #[must_use]
 pub fn missing_replicas(object: &Object) -> Option<&str> {
     let Object::Custom(object) = object else { return None };
@@ -146,7 +146,8 @@ pub fn missing_replicas(object: &Object) -> Option<&str> {
     object.at(path).is_none().then_some(path)
 }
 
-/// Sets the wanted number of replicas of a custom object. Fails if it has no scale, or no object to put it in.
+/// Sets the desired replicas of a custom object. Returns `None` if it has no scale subresource, or if a parent of the
+/// path is not an object.
 fn scale_custom(object: &mut CustomObject, replicas: i32) -> Option<()> {
     let path = object.version()?.scale()?.spec_replicas_path.clone();
     let (parents, last) = path.trim_start_matches('.').rsplit_once('.')?;
@@ -158,7 +159,7 @@ fn scale_custom(object: &mut CustomObject, replicas: i32) -> Option<()> {
     Some(())
 }
 
-/// Returns the object with another number of replicas.
+/// Returns the object with its replica count set to `replicas`.
 pub fn set_scale(old: &Object, replicas: i32) -> Result<Object, Error> {
     let mut new = old.clone();
     let done = match &mut new {

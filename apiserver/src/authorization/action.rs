@@ -1,4 +1,4 @@
-//! A requested action, and the error that refuses it.
+//! A requested action, and the `Forbidden` error that denies it.
 
 use squall_api::Error;
 
@@ -75,14 +75,14 @@ pub enum Target<'a> {
 /// A verb and its target.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Action<'a> {
-    /// The requested operation: one of [`Verb`], or another that a stored role may name, such as "bind".
+    /// The requested operation: a [`Verb`], or another verb that a stored role may use, such as "bind".
     pub verb: &'a str,
     /// The target of the operation.
     pub target: Target<'a>,
 }
 
 impl Action<'_> {
-    /// Returns Kubernetes' error for a refused action.
+    /// Returns Kubernetes' error for a denied action.
     #[must_use]
     pub fn forbidden(&self, user: &str) -> Error {
         let verb = self.verb;

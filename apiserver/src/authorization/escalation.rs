@@ -1,4 +1,5 @@
-//! Keeps callers from giving, by a role or a binding, what they do not have themselves. Pure.
+//! Privilege escalation prevention: callers cannot use roles or bindings to grant permissions that they do not hold.
+//! Pure functions.
 
 use std::collections::BTreeSet;
 
@@ -11,8 +12,8 @@ use super::action::{Action, Target};
 use super::grants::Grants;
 use super::roles::lendable_rules;
 
-/// Refuses a new or changed role whose rules the caller does not have, and a binding to such a role (Kubernetes: unless
-/// the caller may `escalate` the role, or `bind` it). Other objects pass.
+/// Rejects a new or changed role with rules that the caller does not hold, and a binding to such a role. As in
+/// Kubernetes, the `escalate` and `bind` verbs lift this restriction. Other kinds are allowed.
 pub fn confirm_no_escalation(
     caller: &Caller,
     grants: &Grants,
@@ -20,7 +21,8 @@ pub fn confirm_no_escalation(
     new: &Object,
     may: impl Fn(&Action<'_>) -> bool,
 ) -> Result<(), Error> {
-    // Kubernetes: the cluster's own components; the aggregation only joins what others were allowed to write.
+    // As in Kubernetes, the cluster's own components are exempt. Role aggregation only combines rules that were already
+    // admitted.
     if caller.is_master() || caller.user() == "system:kube-controller-manager" {
         return Ok(());
     }
@@ -47,7 +49,7 @@ pub fn confirm_no_escalation(
         if may("bind", resource, &role.name) {
             return Ok(());
         }
-        // A role that does not exist yet may become a strong one.
+        // A missing role could be created later with any permissions.
         let rules = grants.rules_of(role, &meta.namespace).ok_or_else(|| Error::not_found(kind, &role.name))?;
         check(rules)
     };
@@ -77,8 +79,8 @@ pub fn confirm_no_escalation(
     }
 }
 
-/// Whether nothing changes but what a garbage collector needs to change (Kubernetes: `IsOnlyMutatingGCFields`). A label
-/// counts: it may make the role a part of another one.
+/// Returns whether only garbage collection fields changed (Kubernetes: `IsOnlyMutatingGCFields`). Labels are not such
+/// fields, because a label can aggregate the role into another role.
 fn is_housekeeping(old: &Object, new: &Object) -> bool {
     let bare = |object: &Object| {
         let mut object = object.clone();
@@ -91,7 +93,7 @@ fn is_housekeeping(old: &Object, new: &Object) -> bool {
     bare(old) == bare(new)
 }
 
-/// The rules of an administrator.
+/// Returns the rules of a cluster administrator.
 fn everything() -> [PolicyRule; 2] {
     let all = || vec![access::ALL.to_owned()];
     [
@@ -109,7 +111,7 @@ fn missing(
 ) -> Result<(), Error> {
     let refused = |detail: &str| Err(Error::refused(info.group, info.plural, name, detail));
     let Some(missing) = break_down(rules).and_then(|single| uncovered(held, single)) else {
-        return refused("its rules are too many to be compared with those of the user");
+        return refused("the role has too many rules to compare with the user's permissions");
     };
     if missing.is_empty() {
         return Ok(());
@@ -147,7 +149,7 @@ mod tests {
         role
     }
 
-    /// Eve has a role in the namespace "a".
+    /// Returns grants in which eve has a role in namespace "a".
     fn grants() -> Grants {
         let mut grants = Grants::default();
         grants.add_role(role(&["get", "list"], "pods"));
@@ -188,7 +190,7 @@ mod tests {
         assert!(outcome(Some(&strong), role(&["delete"], "nodes"), "").is_err());
         let mut labelled = role(&["delete"], "pods");
         labelled.metadata.labels.insert("a".to_owned(), "b".to_owned());
-        assert!(outcome(Some(&strong), labelled, "").is_err(), "a label may make it a part of another role");
+        assert!(outcome(Some(&strong), labelled, "").is_err(), "a label can aggregate the role into another role");
         let mut held = role(&["delete"], "pods");
         held.metadata.finalizers.push("a/b".to_owned());
         outcome(Some(&strong), held, "").unwrap();
@@ -203,7 +205,7 @@ mod tests {
         assert_eq!(
             outcome(None, binding("nosuch", Vec::new()), "").unwrap_err(),
             "roles.rbac.authorization.k8s.io \"nosuch\" not found",
-            "it may become a strong one"
+            "a missing role could be created with any permissions"
         );
         outcome(None, binding("nosuch", Vec::new()), "bind").unwrap();
     }

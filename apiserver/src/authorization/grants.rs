@@ -1,4 +1,4 @@
-//! The stored roles and bindings: who may do what because of them. Pure.
+//! An index of the stored RBAC roles and bindings, used to authorize requests. Pure functions.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -17,24 +17,24 @@ pub fn accounts_in(namespace: &str) -> [String; 2] {
     ["system:serviceaccounts".to_owned(), format!("system:serviceaccounts:{namespace}")]
 }
 
-/// A user or a group that bindings name.
+/// A user or group that a binding refers to.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 enum Bound {
     User(String),
     Group(String),
 }
 
-/// A binding, with what a reason says of it.
+/// A binding of a role to one subject.
 #[derive(Debug)]
 struct Grant {
     /// Empty for a ClusterRoleBinding.
     namespace: String,
     role: RoleRef,
-    /// `RoleBinding "a/b" of Role "c" to User "d"`.
+    /// The description used in authorization reasons: `RoleBinding "a/b" of Role "c" to User "d"`.
     text: String,
 }
 
-/// All stored roles and bindings, by those who are bound.
+/// All stored roles and bindings, indexed by subject.
 #[derive(Debug, Default)]
 pub struct Grants {
     roles: BTreeMap<(String, String), Vec<PolicyRule>>,
@@ -43,24 +43,24 @@ pub struct Grants {
 }
 
 impl Grants {
-    /// Adds a role.
+    /// Adds a Role.
     pub fn add_role(&mut self, role: Role) {
         self.roles.insert((role.metadata.namespace, role.metadata.name), role.rules);
     }
 
-    /// Adds a role of the cluster.
+    /// Adds a ClusterRole.
     pub fn add_cluster_role(&mut self, role: ClusterRole) {
         self.cluster_roles.insert(role.metadata.name, role.rules);
     }
 
-    /// Adds a binding within a namespace.
+    /// Adds a RoleBinding.
     pub fn add_binding(&mut self, binding: &RoleBinding) {
         let meta = &binding.metadata;
         let name = format!("RoleBinding \"{}/{}\"", meta.name, meta.namespace);
         self.bind(&name, &meta.namespace, &binding.role_ref, &binding.subjects);
     }
 
-    /// Adds a binding in the whole cluster.
+    /// Adds a ClusterRoleBinding.
     pub fn add_cluster_binding(&mut self, binding: &ClusterRoleBinding) {
         let name = format!("ClusterRoleBinding {:?}", binding.metadata.name);
         self.bind(&name, "", &binding.role_ref, &binding.subjects);
@@ -78,7 +78,7 @@ impl Grants {
                 }
                 _ => continue,
             };
-            // A subject that is named twice gets nothing more.
+            // Skip duplicate subjects.
             if !seen.insert(bound.clone()) {
                 continue;
             }
@@ -88,7 +88,7 @@ impl Grants {
         }
     }
 
-    /// Returns the reason why an action is permitted, in Kubernetes' words. `None` if no role permits it.
+    /// Returns the reason why an action is permitted, worded as in Kubernetes, or `None` if no role permits it.
     #[must_use]
     pub fn permitting(&self, caller: &Caller, action: &Action<'_>) -> Option<String> {
         let (namespace, request) = match action.target {
@@ -102,7 +102,7 @@ impl Grants {
         found.map(|grant| format!("RBAC: allowed by {}", grant.text))
     }
 
-    /// Returns all rules that a caller has in a namespace; with an empty one, those in the whole cluster.
+    /// Returns all rules that a caller has in `namespace`, or cluster-wide if `namespace` is empty.
     #[must_use]
     pub fn rules_for(&self, caller: &Caller, namespace: &str) -> Vec<PolicyRule> {
         self.held(caller, namespace).flat_map(|grant| self.rules_given(grant)).cloned().collect()
@@ -118,12 +118,12 @@ impl Grants {
         rules.map(Vec::as_slice)
     }
 
-    /// The rules of a grant, in the namespace of its binding.
+    /// Returns the rules of a grant's role, resolved in the namespace of the binding.
     fn rules_given(&self, grant: &Grant) -> &[PolicyRule] {
         self.rules_of(&grant.role, &grant.namespace).unwrap_or_default()
     }
 
-    /// The grants of a caller that count in a namespace.
+    /// Returns the caller's grants that apply in `namespace`.
     fn held<'a>(&'a self, caller: &Caller, namespace: &'a str) -> impl Iterator<Item = &'a Grant> {
         let groups = caller.groups().iter().map(|group| Bound::Group(group.clone()));
         let bound: Vec<Bound> = groups.chain([Bound::User(caller.user().to_owned())]).collect();
@@ -196,7 +196,7 @@ mod tests {
         assert_eq!(reason(&Caller::new("system:serviceaccount:b:robot", &[]), "get", "pods", "a"), None);
         let ops = Caller::new("x", &["ops"]);
         assert!(reason(&ops, "list", "secrets", "a").is_some() && reason(&ops, "list", "secrets", "").is_none());
-        assert_eq!(grants().rules_for(&ops, "a").len(), 1, "a role that does not exist gives nothing");
+        assert_eq!(grants().rules_for(&ops, "a").len(), 1, "a role that does not exist grants nothing");
         assert!(grants().rules_for(&ops, "").is_empty());
     }
 }

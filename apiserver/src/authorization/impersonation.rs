@@ -1,4 +1,4 @@
-//! Impersonation (`kubectl --as`): a caller acts as another one whose name, groups, uid and extra attributes it may take on.
+//! Impersonation (`kubectl --as`): a caller acts with another user's name, groups, UID and extra attributes.
 
 use http::{HeaderMap, HeaderValue};
 use squall_api::Error;
@@ -7,18 +7,18 @@ use squall_process::identity::Caller;
 use super::{ACCOUNT, Action, Target, accounts_in};
 use crate::request::decoded;
 
-/// The verb of taking on an identity.
+/// The verb that authorizes impersonation.
 pub const IMPERSONATE: &str = "impersonate";
 const USER: &str = "impersonate-user";
 const GROUP: &str = "impersonate-group";
 const UID: &str = "impersonate-uid";
-/// Begins the headers of extra attributes; their names follow.
+/// The prefix of the headers for extra attributes. The attribute's name follows.
 const EXTRA: &str = "impersonate-extra-";
-/// Common prefix of all headers of an impersonation.
+/// The common prefix of all impersonation headers.
 const PREFIX: &str = "impersonate-";
 
-/// Returns the caller that a request acts as. `may` says whether the true caller may do something: it needs the verb
-/// `impersonate` on each thing that it takes on (Kubernetes). Nothing here uses extra attributes.
+/// Returns the effective caller of a request. `is_allowed` authorizes the authenticated caller, which needs the
+/// `impersonate` verb on each impersonated attribute, as in Kubernetes. Extra attributes are authorized but not used.
 pub fn acting(caller: Caller, headers: &HeaderMap, may: impl Fn(&Action<'_>) -> bool) -> Result<Caller, Error> {
     let groups: Vec<String> = headers.get_all(GROUP).iter().map(text).collect::<Result<_, _>>()?;
     let user = headers.get(USER).map(text).transpose()?.filter(|user| !user.is_empty());
@@ -48,7 +48,7 @@ pub fn acting(caller: Caller, headers: &HeaderMap, may: impl Fn(&Action<'_>) -> 
     Ok(acting.with_uid(&uid))
 }
 
-/// Returns the caller that another one acts as, in these groups.
+/// Authorizes `caller` to impersonate `user` with `groups`, and returns the impersonated caller.
 pub fn acting_as(
     caller: &Caller,
     user: &str,
@@ -79,7 +79,7 @@ const IDENTITIES: &str = "authentication.k8s.io";
 
 fn text(value: &HeaderValue) -> Result<String, Error> {
     let text = value.to_str().map(str::to_owned);
-    text.map_err(|_| Error::bad_request("an impersonation header has a character outside of ASCII"))
+    text.map_err(|_| Error::bad_request("an impersonation header contains a non-ASCII character"))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
-//! Authorization: a small fixed set of roles, as data, and the stored ones beside them. Pure functions.
+//! Authorization by a small set of built-in roles and by stored RBAC objects. Pure functions.
 //!
-//! `roles` are the fixed ones, and `grants` the roles and bindings that users store. `escalation` keeps callers from giving
-//! others what they do not have. By `impersonation`, a caller stands in for another.
+//! `roles` has the built-in roles, and `grants` the roles and bindings that users store. `escalation` prevents callers
+//! from granting permissions that they do not hold. `impersonation` lets a caller act as another user.
 //! [`squall_process::identity`] determines the caller. [`crate::admission`] restricts which objects a node may change.
 
 mod action;
@@ -21,7 +21,7 @@ pub use roles::own_rules;
 use impersonation::IMPERSONATE;
 use roles::ROLES;
 
-/// Returns the reason why a fixed role permits the action; `None` if none does.
+/// Returns the reason why a built-in role permits the action, or `None` if no built-in role does.
 #[must_use]
 pub fn permitting(caller: &Caller, action: &Action<'_>) -> Option<String> {
     if is_own_node(caller, action) {
@@ -31,7 +31,7 @@ pub fn permitting(caller: &Caller, action: &Action<'_>) -> Option<String> {
     Some(format!("allowed by the role {:?}", role.name))
 }
 
-/// Whether a process with many nodes stands in for one of them.
+/// Returns whether the action is a multi-node kubelet impersonating one of its own nodes.
 fn is_own_node(caller: &Caller, action: &Action<'_>) -> bool {
     let (IMPERSONATE, Target::Resource { group: "", resource, name, .. }) = (action.verb, action.target) else {
         return false;

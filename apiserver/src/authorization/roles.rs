@@ -1,4 +1,4 @@
-//! The roles: their members and what they permit.
+//! The built-in roles: their members and permissions.
 
 use squall_api::Kind;
 use squall_api::metrics::GROUP as METRICS;
@@ -9,7 +9,7 @@ use super::action::{Action, Target, Verb};
 
 /// Matches every API group or resource.
 const ANY: &str = "*";
-/// Matches the API groups of users: those of no built-in kind, with a dot in their names.
+/// Matches custom API groups: groups that contain a dot and have no built-in kind.
 const CUSTOM: &str = "*.*";
 
 fn is_custom(group: &str) -> bool {
@@ -27,15 +27,15 @@ enum Members {
     Nodes,
 }
 
-/// Verbs that are permitted on some resources. Apart from the administrator's, a rule names each resource and each part: a
-/// pattern with exceptions once let viewers read secrets by way of a part.
+/// Verbs that are permitted on a set of resources. Except for the admin role, rules list every resource and subresource
+/// explicitly, because a wildcard with exceptions can expose secrets through a subresource.
 #[derive(Debug, Clone, Copy)]
 pub struct Rule {
     /// Permitted operations.
     pub verbs: &'static [Verb],
     /// The API group: "" is the core group, "*" matches all.
     pub group: &'static str,
-    /// Resources and subresources, such as "pods" or "pods/log"; "*" matches all resources, and "*/*" all their parts.
+    /// Resources and subresources, such as "pods" or "pods/log". "*" matches all resources, and "*/*" all subresources.
     pub resources: &'static [&'static str],
 }
 
@@ -61,7 +61,7 @@ const fn rule(verbs: &'static [Verb], group: &'static str, resources: &'static [
     Rule { verbs, group, resources }
 }
 
-/// The resources of the core group that every viewer sees: all but secrets.
+/// The resources of the core group that viewers may read: all except secrets.
 const CORE: &[&str] = &[
     "configmaps",
     "endpoints",
@@ -78,7 +78,7 @@ const CORE: &[&str] = &[
     "serviceaccounts",
     "services",
 ];
-/// The parts of these that only show what the objects show too.
+/// The core subresources that expose no more than their parent objects.
 const CORE_PARTS: &[&str] = &[
     "namespaces/status",
     "nodes/status",
@@ -90,7 +90,7 @@ const CORE_PARTS: &[&str] = &[
 ];
 const APPS: &[&str] = &["controllerrevisions", "daemonsets", "deployments", "replicasets", "statefulsets"];
 const APPS_PARTS: &[&str] = &["deployments/scale", "deployments/status", "replicasets/scale", "replicasets/status"];
-/// The parts of the kinds that are described by data.
+/// The subresources of the schema-defined kinds in the `apps` group.
 const OTHER_APPS_PARTS: &[&str] = &["daemonsets/status", "statefulsets/scale", "statefulsets/status"];
 const LEASES: &[&str] = &["leases"];
 const SLICES: &[&str] = &["endpointslices"];
@@ -170,12 +170,12 @@ pub const ROLES: [Role; 7] = [
             rule(KEEP, "scheduling.k8s.io", PRIORITIES),
             rule(KEEP, STORAGE, VOLUMES),
             rule(CHANGE, EXTENSIONS, DEFINITIONS_PARTS),
-            // So it does with kinds that users define.
+            // They also manage custom resources.
             rule(KEEP, CUSTOM, &[ANY]),
-            // The autoscaler changes whatever has a scale, by what pods use.
+            // The HorizontalPodAutoscaler scales any resource with a scale subresource, based on pod metrics.
             rule(CHANGE, CUSTOM, &["*/scale"]),
             rule(&[Verb::List], METRICS, &["pods"]),
-            // Secrets too: they have owners, and go with their namespace.
+            // Secrets also have owners and are deleted with their namespace.
             rule(KEEP, "", &["secrets"]),
             rule(CHANGE, "", CORE_PARTS),
             rule(CHANGE, "", CLAIMS_PARTS),
@@ -203,9 +203,9 @@ pub const ROLES: [Role; 7] = [
         rules: &[
             rule(READ, "", &["services", "endpoints", "nodes", "pods"]),
             rule(READ, DISCOVERY, SLICES),
-            // `handlers::read` restricts this to what a pod bound to the node reads from.
+            // `handlers::read` restricts this to objects referenced by pods bound to the node.
             rule(&[Verb::Get], "", &["configmaps", "secrets", "persistentvolumeclaims", "persistentvolumes"]),
-            // `registry::tokens` restricts these to tokens that are bound to its pods.
+            // `registry::tokens` restricts this to tokens bound to the node's pods.
             rule(CREATE, "", &["serviceaccounts/token"]),
             // `admission::node` restricts these to the node itself, the pods bound to it and its Lease.
             rule(&[Verb::Create, Verb::Update, Verb::Patch], "", &["nodes"]),
@@ -220,7 +220,7 @@ pub const ROLES: [Role; 7] = [
         name: "node-crowd",
         members: Members::Group("system:node-crowds"),
         rules: &[
-            // It writes as the node that it stands in for: see `permitting`.
+            // Other writes impersonate a node: see `allow_reason`.
             rule(READ, "", &["nodes", "pods", "services"]),
             rule(READ, DISCOVERY, SLICES),
             rule(&[Verb::Create, Verb::Patch, Verb::Update], "", &["events"]),
@@ -290,12 +290,13 @@ pub const ROLES: [Role; 7] = [
     },
 ];
 
-/// Returns the rules that a caller has by the fixed roles, in the form of stored ones.
+/// Returns the caller's built-in rules, converted to RBAC `PolicyRule`s.
 pub fn own_rules(caller: &Caller) -> Vec<PolicyRule> {
     rules_of(ROLES.iter().filter(|role| role.has(caller)))
 }
 
-/// Returns those of these rules that the caller may give to others. A node has its rights for its own objects alone.
+/// Returns the built-in rules that the caller may grant to others. Node rules are excluded, because they only apply to
+/// the node's own objects.
 pub fn lendable_rules(caller: &Caller) -> Vec<PolicyRule> {
     rules_of(ROLES.iter().filter(|role| role.has(caller) && role.members != Members::Nodes))
 }
@@ -304,7 +305,7 @@ fn rules_of<'a>(roles: impl Iterator<Item = &'a Role>) -> Vec<PolicyRule> {
     let texts = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect::<Vec<String>>();
     let mut rules = Vec::new();
     for role in roles {
-        // A stored role has no word for the groups of users.
+        // A `PolicyRule` cannot express "all custom groups".
         rules.extend(role.rules.iter().filter(|rule| rule.group != CUSTOM).map(|rule| PolicyRule {
             verbs: rule.words(),
             api_groups: texts(&[rule.group]),
@@ -345,7 +346,7 @@ impl Role {
 }
 
 impl Rule {
-    /// The names of the verbs.
+    /// Returns the names of the verbs.
     fn words(&self) -> Vec<String> {
         if self.verbs.len() == Verb::ALL.len() {
             return vec![ANY.to_owned()];
@@ -355,7 +356,7 @@ impl Rule {
 
     fn permits(&self, verb: &str, group: &str, resource: &str, subresource: &str) -> bool {
         let verbs = || self.verbs.iter().any(|permitted| permitted.as_str() == verb);
-        // An administrator may do what only stored roles have a name for, too. "*" asks for every verb.
+        // A rule with all verbs also permits verbs that only stored roles can name, and the wildcard verb "*".
         (self.verbs.len() == Verb::ALL.len() || verbs())
             && (self.group == ANY || self.group == group || (self.group == CUSTOM && is_custom(group)))
             && self.resources.iter().any(|allowed| {
@@ -378,7 +379,7 @@ mod tests {
     use super::*;
     use expect_test::expect_file;
 
-    /// Every resource and every part that the API has, with its group.
+    /// Returns every resource and subresource of the API, with its group.
     fn resources() -> Vec<(&'static str, String)> {
         let of = |kind: &Kind| {
             let info = kind.info();
@@ -388,7 +389,7 @@ mod tests {
         };
         let mut all: Vec<_> = Kind::ALL.iter().flat_map(of).collect();
         all.extend(MEASURED.iter().map(|name| (METRICS, (*name).to_owned())));
-        // A kind of a user's own, for all of them.
+        // One example stands for all custom kinds.
         all.extend(["widgets", "widgets/scale", "widgets/status"].map(|name| ("example.com", name.to_owned())));
         all.sort();
         all.dedup();
@@ -408,7 +409,8 @@ mod tests {
         }
     }
 
-    /// For a reviewer: what each role may do with each resource and part. `UPDATE_EXPECT=1` rewrites it.
+    /// Checks the table of what each role may do with each resource and subresource. `UPDATE_EXPECT=1` regenerates the
+    /// table.
     #[test]
     fn every_permission_is_in_the_table() {
         let mut table = String::new();

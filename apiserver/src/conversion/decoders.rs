@@ -1,4 +1,4 @@
-//! The decoder of a service's answer as a function of bytes: tests feed it hostile input. Requests call the same code.
+//! Fuzzing entry point for conversion webhook responses. It runs the same code as real requests.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::review::Review;
 
-/// Reads the answer to the request with an empty `uid` (all zeros) that asked for the widgets `a` and `b` in `example.com/v2`.
+/// Decodes the response to a review with a nil `uid` that converts the widgets `a` and `b` to `example.com/v2`.
 pub fn answer(bytes: &[u8]) -> Result<Vec<Object>, Error> {
     let (v1, v2) = (version("v1")?, version("v2")?);
     let named = |name: &str| {

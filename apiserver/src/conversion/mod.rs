@@ -1,9 +1,9 @@
-//! Converts objects from one version to another: custom ones by the service that their definition names, built-in ones
-//! here.
+//! Converts objects between API versions. Custom objects are converted by the webhook in their CRD, and built-in
+//! objects in process.
 //!
-//! Objects are written in one version, and stay in it when the definition chooses another one. They are converted on
-//! their way in and out (`handlers/versions.rs` and `watch`), and when the registry changes one of an earlier version.
-//! If only the `apiVersion` of a custom object changes, nothing here is called.
+//! An object stays in the version that it was written in, even after the CRD changes its storage version. Objects are
+//! converted in requests and responses (`handlers/versions.rs` and `watch`), and when the registry updates an object
+//! stored in an older version. This module is not used if only the `apiVersion` of a custom object changes.
 
 pub mod decoders;
 mod review;
@@ -19,13 +19,12 @@ use crate::request::{ResourceRef, Served};
 use crate::store::Entry;
 use crate::{scan, webhook};
 
-/// The most objects that are sent to the service at once.
+/// The maximum number of objects in one webhook request.
 const BATCH: usize = 500;
-/// Time limit of a call (Kubernetes: 30 s).
+/// The timeout of a webhook call (Kubernetes: 30 s).
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Returns the same resource in the version in which it is written, if its objects may be stored in another form than
-/// that of the request.
+/// Returns the same resource in its storage version, or `None` if the request needs no conversion.
 pub fn stored(registry: &Registry, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
     let kind = resource.kind.stored();
     if kind != resource.kind {
@@ -39,7 +38,7 @@ pub fn stored(registry: &Registry, resource: &ResourceRef) -> Result<Option<Reso
     Ok(Some(ResourceRef { kind, version: Some(version), ..resource.clone() }))
 }
 
-/// Converts objects to a version. Those that have it already are not sent to the service.
+/// Converts objects to a version. Objects that already have that version are not sent to the webhook.
 pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &Served) -> Result<Vec<Object>, Error> {
     let Some(to) = &to.version else { return objects.into_iter().map(|object| object.shown_as(to.kind)).collect() };
     let by_rules = |mut object: Object| {
@@ -58,7 +57,7 @@ pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &Served) -> 
         let review = review::Review::of(batch, to, Uuid::new_v4());
         let answer = match &service.client_config {
             Some(client) => webhook::call(registry, client, PATIENCE, &review.request()).await,
-            None => Err("it has no client configuration".to_owned()),
+            None => Err("the webhook has no client configuration".to_owned()),
         };
         let answer = answer.map_err(|problem| review.failed(&problem))?;
         converted.extend(review.results(&answer)?);
@@ -70,10 +69,10 @@ pub async fn convert(registry: &Registry, objects: Vec<Object>, to: &Served) -> 
 /// Converts one object.
 pub async fn convert_one(registry: &Registry, object: Object, to: &Served) -> Result<Object, Error> {
     let converted = convert(registry, vec![object], to).await?.pop();
-    converted.ok_or_else(|| Error::internal("the conversion webhook has returned nothing"))
+    converted.ok_or_else(|| Error::internal("the conversion webhook returned no object"))
 }
 
-/// Converts an object for the registry.
+/// The conversion callback that the registry uses.
 pub fn converter(registry: Registry, object: Object, to: Served) -> BoxFuture<'static, Result<Object, Error>> {
     Box::pin(async move { convert_one(&registry, object, &to).await })
 }

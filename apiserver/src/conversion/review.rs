@@ -1,4 +1,4 @@
-//! A `ConversionReview`: what is asked of the service, and whether its answer can be used. Pure.
+//! Builds `ConversionReview` requests and validates the webhook's responses. Pure functions.
 
 use std::sync::Arc;
 
@@ -20,22 +20,22 @@ impl<'a> Review<'a> {
         Self { uid: uid.to_string(), objects, to }
     }
 
-    /// Returns the document for the service.
+    /// Returns the request body for the webhook.
     pub fn request(&self) -> Value {
         let objects: Vec<Value> = self.objects.iter().map(Object::to_json).collect();
         json!({"apiVersion": "apiextensions.k8s.io/v1", "kind": "ConversionReview", "request": {
             "uid": self.uid, "desiredAPIVersion": self.to.kind().info().api_version(), "objects": objects}})
     }
 
-    /// The error when the service cannot convert (Kubernetes' words).
+    /// Returns the error for a failed conversion, worded as in Kubernetes.
     pub fn failed(&self, problem: &str) -> Error {
         let from = self.objects.first().map(|object| object.kind().info());
         let from = from.map(|info| format!("{}, Kind={}", info.api_version(), info.kind)).unwrap_or_default();
         Error::internal(format!("conversion webhook for {from} failed: {problem}"))
     }
 
-    /// Returns the converted objects. The service may change anything but who an object is: of the metadata, it decides
-    /// about labels and annotations alone (Kubernetes).
+    /// Returns the converted objects. As in Kubernetes, the webhook may not change an object's identity, and labels and
+    /// annotations are the only metadata that it can change.
     pub fn results(&self, answer: &[u8]) -> Result<Vec<Object>, Error> {
         let answer: Value = serde_json::from_slice(answer).map_err(|error| self.failed(&error.to_string()))?;
         let response = &answer["response"];
@@ -83,7 +83,7 @@ mod tests {
 
     use super::*;
 
-    /// A change of an answer.
+    /// A modification of a webhook response.
     type Change<'a> = &'a dyn Fn(&mut Value);
 
     fn version(name: &str) -> Arc<Version> {

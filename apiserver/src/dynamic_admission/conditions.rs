@@ -1,4 +1,5 @@
-//! Expressions of webhooks and policies: compiled once, and evaluated on a request. Pure, but for what is remembered.
+//! CEL expressions of webhooks and policies: compiled once and evaluated per request. Pure except for the compilation
+//! cache.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -10,15 +11,15 @@ use serde_json::Value as Json;
 use squall_api::cel::{Failure, MOST_FOR_A_CALL, Program, Value};
 use squall_api::policy_expressions::{NAMESPACE, OBJECT, OLD_OBJECT, REQUEST, Scope, Wanted, compile};
 
-/// The most expressions that are remembered.
+/// The maximum number of cached expressions.
 const REMEMBERED: usize = 4_096;
 
-/// A condition under which a request is looked at.
+/// A named CEL expression: a match condition or a policy variable.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub struct Condition {
-    /// Its name, for errors.
+    /// The name, used in errors.
     pub name: String,
-    /// The condition, in CEL.
+    /// The CEL source.
     pub expression: String,
 }
 
@@ -27,7 +28,7 @@ type Known = HashMap<(String, Scope, Wanted), Compiled>;
 
 static KNOWN: LazyLock<Mutex<Known>> = LazyLock::new(Mutex::default);
 
-/// Returns a compiled expression.
+/// Compiles an expression, or returns the cached result.
 fn compiled(expression: &str, scope: Scope, wanted: Wanted) -> Compiled {
     let mut known = KNOWN.lock();
     if known.len() >= REMEMBERED {
@@ -37,12 +38,12 @@ fn compiled(expression: &str, scope: Scope, wanted: Wanted) -> Compiled {
     known.entry(key).or_insert_with(|| compile(expression, scope, wanted).map(Arc::new)).clone()
 }
 
-/// The most that all expressions of a policy may cost for one request and one object of parameters, and the conditions of a
-/// policy or a webhook (Kubernetes: `RuntimeCELCostBudget`, `RuntimeCELCostBudgetMatchConditions`).
+/// The CEL cost budget of a policy for one request and one parameter object. The match conditions of a policy or
+/// webhook have a separate budget (Kubernetes: `RuntimeCELCostBudget`, `RuntimeCELCostBudgetMatchConditions`).
 const BUDGET: u64 = 10_000_000;
 const BUDGET_OF_CONDITIONS: u64 = 2_500_000;
 
-/// The values of the variables of expressions, and the cost that evaluations may still have.
+/// The variables available to expressions, and the remaining cost budget.
 #[derive(Debug, Clone)]
 pub struct Values {
     variables: Vec<(&'static str, Value)>,
@@ -50,14 +51,14 @@ pub struct Values {
 }
 
 impl Values {
-    /// Makes the variables that every expression has.
+    /// Creates the variables that are available to every expression.
     pub fn of(object: &Json, old: &Json, request: &Json, namespace: &Json) -> Self {
         let value = |(name, json): (&'static str, &Json)| (name, Value::from(json));
         let all = [(OBJECT, object), (OLD_OBJECT, old), (REQUEST, request), (NAMESPACE, namespace)];
         Self { variables: all.map(value).to_vec(), left: Arc::new(AtomicU64::new(BUDGET)) }
     }
 
-    /// Returns the same values for evaluations that may cost as much as those before.
+    /// Returns the same variables with a fresh cost budget.
     #[must_use]
     pub fn renewed(&self) -> Self {
         self.within(BUDGET)
@@ -74,7 +75,7 @@ impl Values {
         self
     }
 
-    /// Evaluates an expression. The error is a text for the user.
+    /// Evaluates an expression. The error is a message for the client.
     pub fn eval(&self, expression: &str, scope: Scope, wanted: Wanted) -> Result<Value, String> {
         let program = compiled(expression, scope, wanted)?;
         let left = self.left.load(Ordering::Relaxed);
@@ -90,7 +91,8 @@ impl Values {
         })
     }
 
-    /// Whether all conditions hold. One that does not hold decides, whatever went wrong in others (Kubernetes).
+    /// Returns whether all conditions are true. As in Kubernetes, a false condition takes precedence over errors in
+    /// other conditions.
     pub fn meet(&self, conditions: &[Condition], scope: Scope) -> Result<bool, String> {
         let mut problems = Vec::new();
         let values = self.within(BUDGET_OF_CONDITIONS);

@@ -1,7 +1,8 @@
-//! Dynamic admission: the webhooks and policies of users, which change requests, refuse them or warn about them.
+//! Dynamic admission: user-defined webhooks and policies that mutate requests, reject them or add warnings.
 //!
-//! `handlers/admitted.rs` asks them before it writes. `rules` says which requests each is about, `request` shows a request
-//! to them, `webhook` reads their answers, and `policy` judges by expressions (`conditions`); all of these are pure.
+//! `handlers/admitted.rs` runs them before a write. `rules` matches requests, `request` builds the admission request,
+//! `webhook` parses webhook responses, and `policy` evaluates CEL expressions (`conditions`). All of these modules are
+//! pure.
 
 mod conditions;
 mod params;
@@ -39,49 +40,49 @@ use webhook::{OnFailure, Reinvocation, Role, Webhook};
 const GROUP: &str = "admissionregistration.k8s.io";
 const MUTATING: &str = "mutatingwebhookconfigurations";
 const VALIDATING: &str = "validatingwebhookconfigurations";
-/// Kubernetes: a webhook answers within 10 s, unless it says otherwise.
+/// The default webhook timeout in seconds, as in Kubernetes.
 const PATIENCE: u64 = 10;
 
-/// The keys of all configurations begin with one of these. Each write looks for them. A custom kind with such a name only
-/// makes writes take the long way.
+/// The store key prefixes of all admission configurations, checked on every write. A custom kind with the same prefix
+/// is harmless: it only sends writes down the slow path.
 const SAYS: [&str; 2] = ["mutating", "validating"];
 
-/// Whether webhooks or policies have a say about objects of a kind. Nobody else has it about their own configurations, so
-/// that a wrong one can be repaired.
+/// Returns whether webhooks or policies may apply to a kind. They never apply to admission configurations, so that a
+/// broken configuration can be repaired.
 pub fn has_say(registry: &Registry, kind: Kind) -> bool {
     let state = registry.member().view().state();
     kind.info().group != GROUP && SAYS.iter().any(|prefix| state.range(prefix).next().is_some())
 }
 
-/// A request on its way through the webhooks and policies.
+/// The state of one request as it passes through webhooks and policies.
 pub struct Admission<'a> {
     registry: &'a Registry,
     request: Request<'a>,
     stored: Served,
-    /// The versions of the object: that of the request, the stored one, and the others that clients can use.
+    /// The versions of the object: the requested version, the storage version, then all other served versions.
     versions: Vec<Served>,
     namespace: Option<Object>,
-    /// Texts for the user.
+    /// Warnings for the client.
     pub warnings: Vec<String>,
 }
 
-/// The new object and the old one; a creation has no old one, and a deletion no new one.
+/// The new and the old object. A create has no old object, and a delete has no new object.
 #[derive(Clone, Copy)]
 pub struct Pair<'a> {
-    /// The object as it will be.
+    /// The object after the change.
     pub new: Option<&'a Object>,
-    /// The object as it is.
+    /// The currently stored object.
     pub old: Option<&'a Object>,
 }
 
-/// The answer of a webhook to which the request matters.
+/// The result of a webhook that matched and allowed the request.
 struct Admitted {
     changed: Option<Object>,
     warnings: Vec<String>,
 }
 
 impl<'a> Admission<'a> {
-    /// Begins with a request for an object that is stored in another version or in the same.
+    /// Starts admission of `request`. `stored` is the same resource in its storage version.
     pub fn new(registry: &'a Registry, request: Request<'a>, stored: &ResourceRef) -> Result<Self, Error> {
         let mut versions = vec![request.resource.served()];
         let info = stored.kind.info();
@@ -101,8 +102,8 @@ impl<'a> Admission<'a> {
         Ok(Self { registry, request, stored: stored.served(), versions, namespace, warnings: Vec::new() })
     }
 
-    /// Has the policies and the mutating webhooks change a new object, one after the other. Returns it; `None` for a
-    /// deletion.
+    /// Runs the mutating policies and then the mutating webhooks, in order. Returns the mutated object, or `None` for a
+    /// delete.
     pub async fn mutate(&mut self, mut object: Option<Object>, old: Option<&Object>) -> Result<Option<Object>, Error> {
         if let Some(new) = object.take() {
             object = Some(self.change(new, old, Reinvocation::Never).await?);
@@ -133,7 +134,7 @@ impl<'a> Admission<'a> {
         Ok(object)
     }
 
-    /// Has the policies and the validating webhooks judge an object as it would be stored.
+    /// Runs the validating policies and webhooks on the object as it would be stored.
     pub async fn validate(&mut self, pair: Pair<'_>) -> Result<(), Error> {
         self.judge(pair).await?;
         let hooks = self.webhooks(VALIDATING)?;
@@ -149,12 +150,12 @@ impl<'a> Admission<'a> {
         admitted.changed
     }
 
-    /// Reads the configurations of a kind, in the order of their names.
+    /// Reads all configurations of a kind, sorted by name.
     fn read<T: DeserializeOwned>(&self, plural: &str, field: &str) -> Result<Vec<(String, T)>, Error> {
         let found = kept(&self.registry.member().view().state(), (GROUP, plural), "")?;
         let read = |object: KeptObject| {
             let json = object.at(field).cloned().unwrap_or_default();
-            // The rules of the kind have refused what cannot be read.
+            // Validation has already rejected configurations that cannot be parsed.
             serde_json::from_value(json).ok().map(|read| (object.metadata.name, read))
         };
         Ok(found.into_iter().filter_map(read).collect())
@@ -165,7 +166,7 @@ impl<'a> Admission<'a> {
         Ok(configurations.into_iter().flat_map(|(_, webhooks)| webhooks).collect())
     }
 
-    /// Returns the version in which a webhook or a policy wants the object, if it is about this request.
+    /// Returns the version in which a webhook or policy expects the object, or `None` if it does not match the request.
     fn chosen(&self, choice: &Choice, pair: Pair<'_>) -> Option<&Served> {
         let [new, old] = [pair.new, pair.old].map(|object| object.map(Object::meta));
         let namespace: Option<&ObjectMeta> = match self.stored.kind {
@@ -177,7 +178,7 @@ impl<'a> Admission<'a> {
         choice.version(&self.request, name, &self.versions).filter(|_| choice.selects(namespace, [new, old]))
     }
 
-    /// Returns both objects as JSON of a version.
+    /// Converts both objects to the `served` version, as JSON.
     async fn shown(&self, pair: Pair<'_>, served: &Served) -> Result<[Json; 2], Error> {
         let mut shown = [Json::Null, Json::Null];
         for (place, object) in shown.iter_mut().zip([pair.new, pair.old]) {
@@ -193,7 +194,7 @@ impl<'a> Admission<'a> {
         self.permissions().into_iter().fold(values, |values, (name, value)| values.with(name, value))
     }
 
-    /// Asks a webhook. Returns nothing if the request does not matter to it, or if its failure is ignored.
+    /// Calls a webhook. Returns `None` if the webhook does not match the request, or if its failure is ignored.
     async fn ask(&self, role: Role, hook: &Webhook, pair: Pair<'_>) -> Result<Option<Admitted>, Error> {
         let Some(served) = self.chosen(&hook.choice, pair).filter(|_| !hook.choice.has_no_rules()) else {
             return Ok(None);
@@ -223,7 +224,7 @@ impl<'a> Admission<'a> {
                 if hook.on_failure == OnFailure::Fail {
                     return Err(Error::internal(problem));
                 }
-                warn!(problem, "a webhook is ignored");
+                warn!(problem, "ignoring failed webhook");
                 return Ok(None);
             }
         };
@@ -251,7 +252,7 @@ impl<'a> Admission<'a> {
         Ok(json)
     }
 
-    /// Returns a changed object in its stored version.
+    /// Decodes a mutated object and converts it to the storage version.
     async fn read_back(&self, json: Json, served: &Served) -> Result<Object, Error> {
         let mut object = Object::from_json(served.kind, json).map_err(Error::internal)?;
         object.follow(served.version.as_ref());

@@ -1,4 +1,4 @@
-//! The parameters of policies: objects of any kind that a binding names.
+//! Resolves policy parameters: objects of any kind that a binding refers to.
 
 use squall_api::Kind;
 use squall_api::cel::Value;
@@ -11,13 +11,13 @@ use crate::registry::decode_stored;
 use crate::request::Served;
 
 impl Admission<'_> {
-    /// Returns the objects with the parameters of a binding, or null for a policy without any. The error is a text for the
-    /// user.
+    /// Returns the parameter objects of a binding, or a single null if there are no parameters. The error is a message
+    /// for the client.
     pub(super) fn params(&self, policy: &Policy, binding: &Binding) -> Result<Vec<Value>, String> {
         let (Some(kind), Some(of)) = (&policy.param_kind, &binding.params) else { return Ok(vec![Value::Null]) };
         let Some(served) = self.kind_of(kind) else {
             let ParamKind { api_version, kind } = kind;
-            return Err(format!("failed to configure policy: unknown kind of parameters {api_version}, Kind={kind}"));
+            return Err(format!("failed to configure policy: unknown paramKind {api_version}, Kind={kind}"));
         };
         let found = self.chosen_params(&served, of)?;
         if found.is_empty() && of.parameter_not_found_action != "Allow" {

@@ -1,4 +1,4 @@
-//! The permissions that expressions ask for (`authorizer`).
+//! The `authorizer` variable, which lets CEL expressions check permissions.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use super::Admission;
 use crate::authorization::{ACCOUNT, Action, Target, accounts_in};
 
 impl Admission<'_> {
-    /// Returns the variables by which expressions ask what the caller may do, or a service account.
+    /// Returns the variables that let expressions check the permissions of the caller or of a service account.
     pub(super) fn permissions(&self) -> [(&'static str, Value); 2] {
         let (registry, caller) = (self.registry.clone(), self.request.options.caller.clone());
         let authorizer: Authorizer = Arc::new(move |check| {

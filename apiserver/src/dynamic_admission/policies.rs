@@ -1,4 +1,4 @@
-//! Finds the policies that are bound to a request, and has them change or judge its object.
+//! Finds the admission policies bound to a request and runs them on its object.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use super::webhook::Reinvocation;
 use super::{Admission, Pair};
 use crate::request::Served;
 
-/// The collections of one sort of policies.
+/// The plural resource names of one type of policy and of its bindings.
 pub(super) struct Sort {
     policies: &'static str,
     pub(super) bindings: &'static str,
@@ -22,7 +22,7 @@ pub(super) const MUTATING: Sort =
 pub(super) const VALIDATING: Sort =
     Sort { policies: "validatingadmissionpolicies", bindings: "validatingadmissionpolicybindings" };
 
-/// A request in the form that a policy judges.
+/// The input for evaluating one policy binding.
 struct Case<'a> {
     served: &'a Served,
     object: serde_json::Value,
@@ -35,7 +35,7 @@ impl Admission<'_> {
         Ok(self.read(sort.policies, "spec")?.into_iter().collect())
     }
 
-    /// Returns what a bound policy has to know; `None` if it is not about the request.
+    /// Returns the input for a policy binding, or `None` if the policy or binding does not match the request.
     async fn case(&self, policy: &Policy, binding: &Binding, pair: Pair<'_>) -> Result<Option<Case<'_>>, Error> {
         let Some(served) = self.chosen(&policy.choice, pair) else { return Ok(None) };
         if binding.choice.as_ref().is_some_and(|choice| self.chosen(choice, pair).is_none()) {
@@ -48,7 +48,7 @@ impl Admission<'_> {
         Ok(Some(Case { served, object, values, params: self.params(policy, binding) }))
     }
 
-    /// Has the bound policies change an object; if others have changed it since, only those that want it again.
+    /// Runs the bound mutating policies. With [`Reinvocation::IfNeeded`], only runs policies that request reinvocation.
     pub(super) async fn change(
         &self,
         mut new: Object,
@@ -85,7 +85,7 @@ impl Admission<'_> {
         Ok(new)
     }
 
-    /// Judges by every policy that is bound.
+    /// Runs every bound validating policy.
     pub(super) async fn judge(&mut self, pair: Pair<'_>) -> Result<(), Error> {
         let policies = self.policies(&VALIDATING)?;
         let bindings: Vec<(String, Binding)> = self.read(VALIDATING.bindings, "spec")?;

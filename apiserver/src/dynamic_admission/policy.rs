@@ -1,4 +1,4 @@
-//! Policies that judge or change objects by expressions (Kubernetes: `admission/plugin/policy`). Pure.
+//! Validating and mutating admission policies, based on CEL (Kubernetes: `admission/plugin/policy`). Pure functions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,14 +16,14 @@ use super::conditions::{Condition, Values};
 use super::rules::Choice;
 use super::webhook::{OnFailure, Reinvocation};
 
-/// The longest message that an expression may make.
+/// The maximum length of the result of a `messageExpression`.
 const MAX_MESSAGE: usize = 5 * 1024;
 
-/// A policy, without its name.
+/// The spec of a policy.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Policy {
-    /// The kind of its parameters.
+    /// The kind of the policy's parameter objects.
     pub param_kind: Option<ParamKind>,
     #[serde(rename = "matchConstraints")]
     pub choice: Choice,
@@ -38,13 +38,13 @@ pub struct Policy {
     pub reinvocation: Reinvocation,
 }
 
-/// A change of the object: either field is set.
+/// One mutation. Exactly one field is set.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Mutation {
-    /// Makes the fields to set.
+    /// An expression that returns the fields to set.
     apply_configuration: Option<Making>,
-    /// Makes the operations of a JSON patch.
+    /// An expression that returns JSON patch operations.
     json_patch: Option<Making>,
 }
 
@@ -53,7 +53,7 @@ struct Making {
     expression: String,
 }
 
-/// A kind of parameters.
+/// The kind of a policy's parameter objects.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ParamKind {
@@ -70,7 +70,7 @@ struct Validation {
     reason: String,
 }
 
-/// A binding, without its name.
+/// The spec of a policy binding.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Binding {
@@ -83,18 +83,18 @@ pub struct Binding {
     pub actions: Vec<String>,
 }
 
-/// The objects with the parameters of a binding.
+/// Selects the parameter objects of a binding.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct ParamRef {
     pub name: String,
-    /// Empty for that of the request.
+    /// Empty for the namespace of the request.
     pub namespace: String,
     pub selector: Option<LabelSelector>,
     pub parameter_not_found_action: String,
 }
 
-/// A validation that a request fails.
+/// A failed validation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Finding {
     pub message: String,
@@ -107,7 +107,7 @@ impl Policy {
         Scope::Policy { has_params: self.param_kind.is_some() }
     }
 
-    /// Judges a request with one object of parameters; null if there are none.
+    /// Validates a request with one parameter object, which is null if the policy has no parameters.
     pub fn judge(&self, values: &Values, params: Value) -> Vec<Finding> {
         match self.known(values, params) {
             Ok(Some(values)) => {
@@ -118,7 +118,7 @@ impl Policy {
         }
     }
 
-    /// Changes an object of this kind, with one object of parameters. Each mutation sees what those before it have made.
+    /// Mutates an object with one parameter object. Each mutation sees the result of the previous ones.
     pub fn changed(&self, mut json: Json, values: &Values, params: Value, kind: Kind) -> Result<Json, String> {
         let Some(values) = self.known(values, params)? else { return Ok(json) };
         let schema = Message::find(kind.info().message);
@@ -134,7 +134,7 @@ impl Policy {
     fn patch(&self, mutation: &Mutation, values: &Values, kind: Kind) -> Result<Patch, String> {
         let made = |making: &Making| {
             let found = values.eval(&making.expression, self.scope(), Wanted::Any);
-            let found = found.and_then(|value| value.to_json().ok_or_else(|| "it makes no object".to_owned()));
+            let found = found.and_then(|value| value.to_json().ok_or_else(|| "the result cannot be converted to JSON".to_owned()));
             let expression = making.expression.trim();
             found.map_err(|problem| format!("expression '{expression}' resulted in error: {problem}"))
         };
@@ -149,7 +149,7 @@ impl Policy {
         Ok(if kind.is_custom() { Patch::Merge(fields) } else { Patch::Strategic(fields) })
     }
 
-    /// Returns the values that the expressions see, with the policy's own variables; `None` if its conditions do not hold.
+    /// Returns the evaluation context with the policy's variables added, or `None` if the match conditions are false.
     fn known(&self, values: &Values, params: Value) -> Result<Option<Values>, String> {
         let scope = self.scope();
         let values = values.renewed().with(PARAMS, params);
@@ -158,7 +158,8 @@ impl Policy {
         }
         let mut variables = BTreeMap::new();
         for variable in &self.variables {
-            // One that has no value is an error where it is used (Kubernetes evaluates it there).
+            // A variable that fails to evaluate is left unset, so the error appears where it is used. Kubernetes
+            // evaluates variables lazily.
             let known = values.clone().with(VARIABLES, Value::Map(Arc::new(variables.clone())));
             if let Ok(value) = known.eval(&variable.expression, scope, Wanted::Any) {
                 variables.insert(Key::String(variable.name.as_str().into()), value);
@@ -183,7 +184,7 @@ impl Policy {
         }
     }
 
-    /// Returns the message that an expression makes, if it is one that can be shown.
+    /// Returns the result of the `messageExpression` if it is a non-empty single line within the length limit.
     fn message(&self, validation: &Validation, values: &Values) -> Option<String> {
         if validation.message_expression.is_empty() {
             return None;
@@ -194,7 +195,7 @@ impl Policy {
         (!text.is_empty() && text.len() <= MAX_MESSAGE && !text.contains('\n')).then(|| text.to_owned())
     }
 
-    /// Returns what becomes of a failure to judge.
+    /// Applies the policy's `failurePolicy` to an evaluation error.
     pub fn failed(&self, message: String) -> Vec<Finding> {
         match self.on_failure {
             OnFailure::Fail => vec![Finding { message, reason: String::new() }],
@@ -223,7 +224,7 @@ impl Finding {
         error
     }
 
-    /// Returns the error of a policy that cannot change an object.
+    /// Returns the error for a mutating policy that failed.
     pub fn failure(&self, kind: Kind, name: &str, policy: &str, binding: &str) -> Error {
         let text =
             format!("MutatingAdmissionPolicy '{policy}' with binding '{binding}' denied request: {}", self.message);

@@ -1,11 +1,11 @@
-//! A request as webhooks and policies see it. Pure.
+//! The admission request that webhooks and policies receive. Pure functions.
 
 use serde_json::{Value, json};
 use squall_api::{KindInfo, Object};
 
 use crate::request::{ResourceRef, Served, WriteOptions};
 
-/// A change of an object.
+/// The type of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Operation {
     Create,
@@ -14,7 +14,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    /// Returns its name in rules and reviews.
+    /// Returns the operation's name in rules and reviews.
     pub const fn as_str(self) -> &'static str {
         match self {
             Self::Create => "CREATE",
@@ -23,7 +23,7 @@ impl Operation {
         }
     }
 
-    /// Returns the kind of its options.
+    /// Returns the kind of the operation's options object.
     const fn options(self) -> &'static str {
         match self {
             Self::Create => "CreateOptions",
@@ -33,10 +33,10 @@ impl Operation {
     }
 }
 
-/// A request for a change.
+/// A write request under admission.
 #[derive(Debug, Clone, Copy)]
 pub struct Request<'a> {
-    /// Whether the object is made, changed or deleted.
+    /// Whether the object is created, updated or deleted.
     pub operation: Operation,
     /// The object, in the version of the request.
     pub resource: &'a ResourceRef,
@@ -45,17 +45,17 @@ pub struct Request<'a> {
 }
 
 impl Request<'_> {
-    /// Returns the part of the object; empty for the whole.
+    /// Returns the subresource, or an empty string for the whole object.
     pub fn part(&self) -> &str {
         self.resource.subresource.as_str()
     }
 
-    /// Returns the name of the object; empty if the server makes one up.
+    /// Returns the name of the object, or an empty string if the server generates the name.
     pub fn name(&self) -> &str {
         &self.resource.name
     }
 
-    /// Returns the fields that webhooks and expressions see, for an object in this version.
+    /// Returns the `AdmissionRequest` fields for an object in the `served` version.
     pub fn fields(&self, served: &Served, object: Option<&Object>) -> Value {
         let (info, requested) = (served.kind.info(), self.resource.kind.info());
         let caller = &self.options.caller;

@@ -1,4 +1,5 @@
-//! The requests that a webhook or a policy is about (Kubernetes: `admission/plugin/webhook/predicates`). Pure.
+//! Matches requests against the rules and selectors of a webhook or policy (Kubernetes:
+//! `admission/plugin/webhook/predicates`). Pure functions.
 
 use serde::Deserialize;
 use squall_api::Kind;
@@ -8,7 +9,7 @@ use squall_api::metav1::v1::{LabelSelector, ObjectMeta};
 use super::request::Request;
 use crate::request::Served;
 
-/// Operations on resources. Each list may have `*`.
+/// Operations on resources. Each list may contain `*`.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 struct Rule {
@@ -21,7 +22,7 @@ struct Rule {
     resource_names: Vec<String>,
 }
 
-/// Whether rules are about one version of a kind, or about its objects in whichever version.
+/// Whether rules match only the requested version of a kind, or any equivalent version.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 enum Versions {
     #[default]
@@ -29,7 +30,7 @@ enum Versions {
     Exact,
 }
 
-/// A choice of requests.
+/// The rules and selectors that decide which requests match.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase", default)]
 pub struct Choice {
@@ -42,13 +43,13 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Whether there are no rules. A binding is then about all that its policy is about, and a webhook about nothing.
+    /// Returns whether there are no rules. Without rules, a binding matches everything that its policy matches, and a
+    /// webhook matches nothing.
     pub fn has_no_rules(&self) -> bool {
         self.resource_rules.is_empty()
     }
 
-    /// Returns the version of the object of this name in which the rules are about the request: that of the request if
-    /// they name it.
+    /// Returns the first of `versions` that the rules match for the object `name`. The requested version comes first.
     pub fn version<'v>(&self, request: &Request<'_>, name: &str, versions: &'v [Served]) -> Option<&'v Served> {
         let versions = match self.match_policy {
             Versions::Equivalent => versions,
@@ -61,7 +62,7 @@ impl Choice {
         versions.iter().find(|served| self.has_no_rules() || fit(&self.resource_rules, served))
     }
 
-    /// Whether the labels of a namespace and of the object, new or old, are those that are chosen.
+    /// Returns whether the selectors match the labels of the namespace and of either the new or the old object.
     pub fn selects(&self, namespace: Option<&ObjectMeta>, objects: [Option<&ObjectMeta>; 2]) -> bool {
         let chosen = |selector: &Option<LabelSelector>, meta: &ObjectMeta| {
             let selector = selector
@@ -78,7 +79,7 @@ impl Rule {
     fn fits(&self, request: &Request<'_>, name: &str, kind: Kind) -> bool {
         let has = |list: &[String], value: &str| list.iter().any(|one| one == "*" || one == value);
         let info = kind.info();
-        // A namespace is no object in a namespace.
+        // A Namespace is cluster-scoped.
         let is_namespaced = info.is_namespaced() && kind != Kind::Namespace;
         let in_scope = match self.scope.as_str() {
             "Cluster" => !is_namespaced,

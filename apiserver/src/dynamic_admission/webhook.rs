@@ -1,5 +1,5 @@
-//! A webhook that admits requests: what is asked of it, and what its answer says (Kubernetes:
-//! `admission/plugin/webhook/request`). Pure.
+//! Builds admission webhook requests and parses the responses (Kubernetes: `admission/plugin/webhook/request`). Pure
+//! functions.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -13,11 +13,11 @@ use squall_api::patch::{Patch, PatchType, Problem};
 use super::conditions::Condition;
 use super::rules::Choice;
 
-/// The versions of a review that are sent: they differ in their name alone.
+/// The supported `AdmissionReview` versions. Their requests differ only in `apiVersion`.
 const VERSIONS: [&str; 2] = ["v1", "v1beta1"];
 const BAD_REQUEST: i32 = 400;
 
-/// The fate of a request for which a webhook or a policy cannot decide.
+/// The `failurePolicy`: what happens to a request when a webhook or policy fails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 pub enum OnFailure {
     #[default]
@@ -25,7 +25,7 @@ pub enum OnFailure {
     Ignore,
 }
 
-/// Whether a webhook is called again if another one has changed the object after it.
+/// The `reinvocationPolicy`: whether a webhook is called again if a later webhook changes the object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Deserialize)]
 pub enum Reinvocation {
     #[default]
@@ -51,23 +51,23 @@ pub struct Webhook {
     pub conditions: Vec<Condition>,
 }
 
-/// The effects that a webhook may have on a request, besides refusing it.
+/// The type of a webhook. Both types can reject a request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Role {
-    /// It changes the object.
+    /// May modify the object.
     Mutating,
-    /// It changes nothing.
+    /// May not modify the object.
     Validating,
 }
 
-/// The answer of a webhook.
+/// The validated response of a webhook.
 #[derive(Debug)]
 pub struct Answer {
-    /// The reason why it refuses the request.
+    /// The error, if the webhook rejected the request.
     pub refusal: Option<Error>,
-    /// Its changes of the object.
+    /// The webhook's changes to the object.
     pub patch: Option<Patch>,
-    /// Texts for the user.
+    /// Warnings for the client.
     pub warnings: Vec<String>,
 }
 
@@ -83,7 +83,7 @@ struct Response {
 }
 
 impl Webhook {
-    /// Returns the document that is sent.
+    /// Returns the `AdmissionReview` to send.
     pub fn review(&self, mut request: Value, uid: &str, objects: [Value; 2]) -> Value {
         let [object, old] = objects;
         request["uid"] = uid.into();
@@ -97,7 +97,7 @@ impl Webhook {
         format!("admission.k8s.io/{}", known.map_or(VERSIONS[0], String::as_str))
     }
 
-    /// Reads an answer (Kubernetes: `VerifyAdmissionResponse`). The error says why it is none.
+    /// Parses and validates a response (Kubernetes: `VerifyAdmissionResponse`).
     pub fn answer(&self, role: Role, uid: &str, bytes: &[u8]) -> Result<Answer, String> {
         self.read(role, uid, bytes).map_err(|problem| format!("received invalid webhook response: {problem}"))
     }
@@ -105,7 +105,7 @@ impl Webhook {
     fn read(&self, role: Role, uid: &str, bytes: &[u8]) -> Result<Answer, String> {
         let mut answer: Map<String, Value> = serde_json::from_slice(bytes).map_err(|error| error.to_string())?;
         let expected = self.version();
-        // Answers in v1beta1 have never been checked: they need no type and no uid.
+        // Kubernetes does not verify v1beta1 responses: they need neither a type nor a uid.
         let is_checked = expected.ends_with("/v1");
         let [version, kind] = ["apiVersion", "kind"].map(|field| answer.get(field).and_then(Value::as_str));
         let [version, kind] = [version, kind].map(|word| word.unwrap_or_default().to_owned());
@@ -114,7 +114,7 @@ impl Webhook {
         let mut response = answer.remove("response").unwrap_or_default();
         match &mut response {
             Value::Null => return Err("webhook response was absent".to_owned()),
-            // Go reads null as no value.
+            // Go treats null as an absent value.
             Value::Object(fields) => fields.retain(|_, value| !value.is_null()),
             _ => {}
         }
@@ -133,7 +133,8 @@ impl Webhook {
         Ok(Answer { refusal, patch, warnings: response.warnings })
     }
 
-    /// Kubernetes: a refusal has the code and the reason that the webhook gives, and is an error in any case.
+    /// Returns the error for a denied request. As in Kubernetes, it keeps the webhook's reason and code, but the code
+    /// is at least 400.
     fn refusal(&self, status: Status) -> Error {
         let denied = format!("admission webhook {:?} denied the request", self.name);
         let message = match (status.message.as_str(), status.reason.as_str()) {
@@ -226,7 +227,7 @@ mod tests {
         }
     }
 
-    /// An answer needs these fields, in each version of the review and for each kind of webhook.
+    /// The required response fields depend on the review version and on the type of webhook.
     #[test]
     fn only_answers_in_v1_are_checked() {
         let patch = BASE64_STANDARD.encode(r#"[{"op": "add", "path": "/a", "value": 1}]"#);

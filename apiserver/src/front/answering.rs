@@ -1,4 +1,4 @@
-//! Holds the share of one request until its answer has been read.
+//! Holds a request's seat and byte budget until its response has been read.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -16,18 +16,19 @@ use crate::front::bounds::too_long;
 use crate::front::fairness::{AnswerBytes, Fairness, Level, Room, Seat};
 use crate::front::refusal::refusal;
 
-/// Length of an answer of unknown length. It is written little by little, and no more than this waits to be read.
+/// The size reserved for a response of unknown length. Such a response is streamed, and at most this much of it is
+/// buffered.
 const STREAM_BYTES: usize = 16 << 10;
 /// Length of the header of a gRPC message.
 const GRPC_FRAME: usize = 5;
-/// Paths that are always answered (Kubernetes: exempt).
+/// Paths that are never throttled (Kubernetes: exempt).
 const EXEMPT: [&str; 3] = ["/livez", "/readyz", "/healthz"];
 
-/// The reads among the methods of gRPC, whose requests are all POSTs.
+/// The read-only gRPC methods. They are listed by name because all gRPC requests are POSTs.
 const READS: [&str; 10] =
     ["Get", "List", "Watch", "Logs", "Review", "Rules", "WhoAmI", "Status", "Metrics", "Snapshot"];
 
-/// Passes a request on if its caller has not taken too much.
+/// Forwards a request to `service` unless its caller has exceeded its share.
 pub async fn answer<S, B>(fairness: &Fairness, caller: &Caller, service: S, mut request: Request<B>) -> Response<Body>
 where
     S: Service<Request<B>, Response = Response<Body>, Error = Infallible>,
@@ -40,22 +41,22 @@ where
     let (refusal, is_read) = (refusal(&request), is_read(&request));
     let too_many = || Error::too_many_requests("too many requests, please try again later");
     let Some(seat) = fairness.seat(level, caller).await.map(Arc::new) else { return refusal.with(too_many()) };
-    // A connection that becomes a WebSocket keeps it for as long as it is open.
+    // A connection that is upgraded to a WebSocket holds the seat while it is open.
     request.extensions_mut().insert(seat.clone());
     let response = answered(service, request).await;
     let bytes = length(&response);
     match seat.room(bytes) {
         Some(room) => response.map(|body| Body::new(Held { body, bytes, share: Arc::new((seat, room)) })),
-        // The reason of a failure is short, and says whether the request was executed.
+        // Always send error responses: they are short, and they say whether the request was executed.
         None if has_failed(&response) => response,
         None if is_read => refusal.with(too_many()),
         None => refusal.with(Error::timeout(
-            "the request was executed, but too many of your answers wait to be read to keep this one",
+            "the request was executed, but its response was dropped because the client has too many unread responses",
         )),
     }
 }
 
-/// Returns the length of an answer, as far as it is known.
+/// Returns the length of a response, or an estimate if it is unknown.
 fn length(response: &Response<Body>) -> usize {
     let known = response.extensions().get().map(|AnswerBytes(bytes)| bytes.saturating_add(GRPC_FRAME));
     let exact = || http_body::Body::size_hint(response.body()).exact().and_then(|exact| usize::try_from(exact).ok());
@@ -63,11 +64,11 @@ fn length(response: &Response<Body>) -> usize {
 }
 
 fn has_failed(response: &Response<Body>) -> bool {
-    // gRPC says so in a header if there is no answer.
+    // A gRPC error without a response body has its status in a header.
     response.status().as_u16() >= 400 || response.headers().contains_key("grpc-status")
 }
 
-/// Whether a request changes nothing, so that it can be refused after it was executed.
+/// Returns whether a request is read-only, and can therefore be rejected after it was executed.
 fn is_read<B>(request: &Request<B>) -> bool {
     let path = request.uri().path();
     let called = path.strip_prefix("/squall.").and_then(|path| path.split_once('/'));
@@ -86,20 +87,20 @@ where
     }
 }
 
-/// A body whose pieces hold the share of their request until they have been sent: a connection may take a piece long
-/// before its client reads it.
+/// A response body whose chunks hold the request's seat and byte budget until they are sent. A connection may take a
+/// chunk long before the client reads it.
 struct Held {
     body: Body,
-    /// Length that its room is for.
+    /// The number of bytes reserved for the body.
     bytes: usize,
     share: Arc<(Arc<Seat>, Room)>,
 }
 
-/// A piece of an answer.
+/// A chunk of a response body.
 struct Piece {
     bytes: Bytes,
     _share: Arc<(Arc<Seat>, Room)>,
-    /// Room for what is longer than expected: an event of a watch may be.
+    /// An extra reservation for a chunk that is larger than expected, such as a large watch event.
     _more: Option<Room>,
 }
 
@@ -110,7 +111,7 @@ impl AsRef<[u8]> for Piece {
 }
 
 impl Held {
-    /// Takes room for a piece, or ends the answer: a client that does not read gets no more.
+    /// Reserves bytes for a chunk. Fails the response if the client has too much unread data.
     fn keep(&self, bytes: Bytes) -> Result<Bytes, tonic::Status> {
         let more = match bytes.len().saturating_sub(self.bytes) {
             0 => None,
@@ -121,7 +122,7 @@ impl Held {
 }
 
 fn unread() -> tonic::Status {
-    tonic::Status::resource_exhausted("too much of earlier answers has not been read, please try again later")
+    tonic::Status::resource_exhausted("too much unread response data, please try again later")
 }
 
 impl http_body::Body for Held {
@@ -155,7 +156,7 @@ mod tests {
 
     use super::*;
 
-    /// An answer of 1 MiB, by its own length or by what its handler says.
+    /// Returns a response of 1 MiB, by its body length or by the length that the handler declares.
     async fn large(request: Request<()>) -> Result<Response<Body>, Infallible> {
         let mut response = Response::new(Body::new(http_body_util::Full::from(vec![0; 1 << 20])));
         if request.uri().path() == "/grpc" {
@@ -175,7 +176,7 @@ mod tests {
         };
         let most = Level::Users.each().bytes >> 20;
         let mut unread = Vec::new();
-        // The header of each gRPC message counts, too.
+        // The gRPC message header counts too.
         for number in 0..most - 1 {
             let answer = ask(if number % 2 == 0 { "/grpc" } else { "/rest" }).await;
             assert_eq!(answer.status(), StatusCode::OK, "{number}");
@@ -183,14 +184,14 @@ mod tests {
         }
         let write = Request::post("/rest").body(()).unwrap();
         let unknown = answer(&fairness, &ann, tower::service_fn(large), write).await;
-        assert_eq!(unknown.status(), StatusCode::GATEWAY_TIMEOUT, "it may have happened");
+        assert_eq!(unknown.status(), StatusCode::GATEWAY_TIMEOUT, "the write may have been executed");
         let failing = async |_: Request<()>| {
             let body = Body::new(http_body_util::Full::from("no such object"));
             Ok::<_, Infallible>(Response::builder().status(404).body(body).unwrap())
         };
         let write = Request::post("/rest").body(()).unwrap();
         let failed = answer(&fairness, &ann, tower::service_fn(failing), write).await;
-        assert_eq!(failed.status(), StatusCode::NOT_FOUND, "it did not happen");
+        assert_eq!(failed.status(), StatusCode::NOT_FOUND, "the write was not executed");
         let refused = ask("/rest").await;
         assert_eq!((refused.status().as_u16(), &refused.headers()["retry-after"]), (429, &"1".parse().unwrap()));
         assert_eq!(ask("/livez").await.status(), StatusCode::OK);
@@ -198,7 +199,7 @@ mod tests {
         assert_eq!(ask("/rest").await.status(), StatusCode::OK);
     }
 
-    /// A watch that sends an object of 1 MiB.
+    /// A watch that sends one object of 1 MiB.
     async fn watch(_: Request<()>) -> Result<Response<Body>, Infallible> {
         let piece = http_body::Frame::data(Bytes::from(vec![0; 1 << 20]));
         let piece = futures_util::stream::iter([Ok::<_, tonic::Status>(piece)]);
@@ -218,13 +219,13 @@ mod tests {
         loop {
             let mut body = ask().await;
             match body.frame().await.unwrap() {
-                // The body has ended, and its connection has yet to send the piece.
+                // The body has ended, but the connection has not sent the chunk yet.
                 Ok(piece) => unread.push(piece),
                 Err(_) => break,
             }
         }
         assert!((most - 2..=most).contains(&unread.len()), "{} of {most}", unread.len());
         unread.pop();
-        assert!(ask().await.frame().await.unwrap().is_ok(), "there is room again");
+        assert!(ask().await.frame().await.unwrap().is_ok(), "the budget is available again");
     }
 }

@@ -1,4 +1,4 @@
-//! Finds who calls: the owner of the connection's certificate, or of the token that a request brings.
+//! Authenticates a request by its connection's client certificate or by its bearer token.
 
 use http::Request;
 use http::header::AUTHORIZATION;
@@ -10,8 +10,8 @@ use crate::tokens::ISSUER;
 
 const SCHEME: &str = "Bearer ";
 
-/// Returns the caller of a request on the connection of another. A certificate counts more than a token; a token that is
-/// not valid is refused, lest its owner be taken for nobody.
+/// Returns the caller of a request. `connected` is the identity of the connection, which takes precedence over a token.
+/// An invalid token is rejected instead of being treated as anonymous.
 pub async fn caller_of<B>(registry: &Registry, connected: &Caller, request: &Request<B>) -> Result<Caller, Error> {
     if connected.is_known() {
         return Ok(connected.clone());
@@ -21,7 +21,7 @@ pub async fn caller_of<B>(registry: &Registry, connected: &Caller, request: &Req
         let (scheme, token) = text.split_at_checked(SCHEME.len())?;
         scheme.eq_ignore_ascii_case(SCHEME).then_some(token.trim())
     });
-    // Another scheme is not ours.
+    // Other authorization schemes are ignored.
     let Some(token) = token else { return Ok(connected.clone()) };
     match registry.caller_of_token(token, &[ISSUER]).await {
         Ok((caller, _)) => {
@@ -29,7 +29,7 @@ pub async fn caller_of<B>(registry: &Registry, connected: &Caller, request: &Req
             Ok(caller)
         }
         Err(Unproven::Refused(reason)) => {
-            tracing::debug!(reason, "a token was refused");
+            tracing::debug!(reason, "rejected bearer token");
             Err(Error::unauthorized())
         }
         Err(Unproven::Failed(error)) => Err(error),

@@ -1,4 +1,5 @@
-//! Bounds on the head of a request. A connection refuses a head that is longer than it reads, without a `Status`.
+//! Size limits for request URLs and headers. A head that exceeds the connection's read buffer is rejected without a
+//! `Status`.
 
 use http::{HeaderMap, Request};
 use squall_api::Error;
@@ -10,12 +11,12 @@ const MAX_HEADERS_BYTES: usize = 32 << 10;
 /// Maximum number of headers.
 const MAX_HEADERS: usize = 128;
 
-/// Most bytes that an HTTP/1.1 connection keeps: of a head, and of an answer that is not read.
+/// The buffer size of an HTTP/1.1 connection, for both the request head and unread response data.
 pub const HEAD_BYTES: usize = 64 << 10;
-/// Most headers that a connection reads.
+/// The maximum number of headers that a connection parses.
 pub const HEAD_LINES: usize = 1_024;
 
-/// Returns why the head of a request is too long, if it is.
+/// Returns an error if the URL or the headers of a request are too long.
 pub fn too_long<B>(request: &Request<B>) -> Option<Error> {
     let url = request.uri().path_and_query().map_or(0, |path| path.as_str().len());
     if url > MAX_URL {

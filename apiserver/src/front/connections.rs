@@ -1,4 +1,4 @@
-//! Serves connections: HTTP/2 and HTTP/1.1, with bounds on what a client that does not read makes this process keep.
+//! Serves HTTP/2 and HTTP/1.1 connections, and limits the memory used for clients that do not read.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -26,25 +26,25 @@ use crate::registry::Registry;
 
 /// Maximum number of open requests on one HTTP/2 connection.
 const STREAMS: u32 = 4_096;
-/// Interval of keepalive pings on a silent connection, and the timeout for their answers.
+/// The interval of keepalive pings on an idle connection, and their timeout.
 const KEEPALIVE: Duration = Duration::from_secs(5);
-/// Maximum length of an answer that waits in one HTTP/2 stream, besides the piece that its body wrote last.
+/// The maximum response data buffered per HTTP/2 stream, in addition to the chunk written last.
 const SEND_BUFFER_BYTES: usize = 16 << 10;
 /// Timeout for the head of an HTTP/1.1 request.
 const HEAD_PATIENCE: Duration = Duration::from_secs(10);
 
-/// How the requests of all connections are answered.
+/// The state shared by all connections.
 #[derive(Clone)]
 pub struct Serving<S> {
-    /// Answers the requests.
+    /// Handles the requests.
     pub service: S,
-    /// Refuses callers that take too much.
+    /// Rejects callers that exceed their share.
     pub fairness: Fairness,
-    /// Knows the service accounts, whose tokens requests may bring.
+    /// Verifies service account tokens.
     pub registry: Registry,
 }
 
-/// Serves connections until there are no more. Those that are open end when this is dropped.
+/// Serves connections until `incoming` ends. Dropping the future closes all open connections.
 pub async fn serve<I, C, E, S>(incoming: I, serving: Serving<S>)
 where
     I: Stream<Item = Result<C, E>> + Send,
@@ -61,7 +61,7 @@ where
                 Some(Ok(connection)) => {
                     connections.spawn(connected(connection, serving.clone()));
                 }
-                Some(Err(error)) => tracing::debug!(error = %error.into(), "a client did not connect"),
+                Some(Err(error)) => tracing::debug!(error = %error.into(), "failed to accept connection"),
                 None => break,
             },
             Some(_) = connections.join_next() => {}
@@ -70,7 +70,7 @@ where
     while connections.join_next().await.is_some() {}
 }
 
-/// Answers a request once it is known who asks.
+/// Authenticates a request and then handles it.
 async fn authenticated<S>(serving: Serving<S>, connected: &Caller, mut request: Request<Incoming>) -> Response<Body>
 where
     S: Service<Request<Patient<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
@@ -81,7 +81,7 @@ where
         Err(error) => return refusal(&request).with(error),
     };
     request.extensions_mut().insert(caller.clone());
-    // Members stream to each other for as long as they run.
+    // Streams between members stay open indefinitely.
     let request = request.map(if Level::of(&caller).is_some() { Patient::within_limit } else { Patient::for_ever });
     answer(&serving.fairness, &caller, serving.service, request).await
 }
@@ -112,6 +112,6 @@ where
         .max_concurrent_streams(STREAMS)
         .max_send_buf_size(SEND_BUFFER_BYTES);
     if let Err(error) = server.serve_connection_with_upgrades(TokioIo::new(connection), answered).await {
-        tracing::debug!(error, "a connection broke");
+        tracing::debug!(error, "connection failed");
     }
 }

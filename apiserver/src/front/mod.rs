@@ -1,9 +1,10 @@
-//! The front door: what every request passes before its handler.
+//! The middleware that every request passes through before its handler.
 //!
-//! `connections` serves what arrives, within `bounds`. `authentication` knows a caller by the certificate, or by one of the
-//! `tokens` of service accounts. `answering` gives the request its seat and its room, or refuses a caller who takes more than a
-//! share (`fairness`). `patience` ends what has waited too long, and `panics` answers for a handler that panics; `refusal` is
-//! the answer of all of them.
+//! `connections` serves incoming connections, and `head_limits` limits the size of request heads. `authentication`
+//! identifies the caller by client certificate or service account token. `flow_control` reserves a seat and a byte
+//! budget for the request, or rejects a caller that exceeds its share (`fairness`). `body_timeout` aborts slow request
+//! bodies, and `panics` turns a handler's panic into a response. `rejection` builds the error responses for all of
+//! them.
 
 mod answering;
 mod authentication;

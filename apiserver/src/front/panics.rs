@@ -1,4 +1,4 @@
-//! Answers a request whose handler panics with an internal error, counts it, and goes on.
+//! Catches panics in handlers, counts them, and responds with an internal error.
 
 use std::convert::Infallible;
 use std::pin::Pin;
@@ -16,7 +16,7 @@ use tower::{Layer, Service};
 
 use crate::front::refusal::refusal;
 
-/// Wraps the services of a member.
+/// A layer that catches the panics of a service.
 #[derive(Clone)]
 pub struct SurvivePanics {
     /// Counts the panics.
@@ -31,7 +31,7 @@ impl<S> Layer<S> for SurvivePanics {
     }
 }
 
-/// A service that answers although its handlers may panic.
+/// A service that turns panics into error responses.
 #[derive(Clone)]
 pub struct Surviving<S> {
     inner: S,
@@ -76,7 +76,7 @@ fn note(place: &str, panic: &str, panics: &Counter) {
     panics.inc();
 }
 
-/// The body of an answer that is written little by little, by code that may panic.
+/// A streaming response body that catches panics while it is polled.
 struct SurvivingBody {
     body: Body,
     place: String,
@@ -95,7 +95,7 @@ impl http_body::Body for SurvivingBody {
             Ok(polled) => polled,
             Err(panic) => {
                 note(&self.place, &panic, &self.panics);
-                // The client notices that the answer is incomplete.
+                // The error tells the client that the response is incomplete.
                 Poll::Ready(Some(Err(tonic::Status::internal(PANICKED))))
             }
         }

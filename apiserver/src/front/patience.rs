@@ -1,4 +1,4 @@
-//! Bounds the time that the body of a request takes to arrive: a request whose body never comes would keep its seat.
+//! A timeout for request bodies. Without it, a request whose body never arrives would hold its seat forever.
 
 use std::io;
 use std::pin::Pin;
@@ -8,23 +8,23 @@ use std::time::Duration;
 use http_body::{Body, Frame, SizeHint};
 use tokio::time::{Sleep, sleep};
 
-/// Time limit for a whole body. Streams of members have none.
+/// The timeout for a whole body. It does not apply to streams between members.
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// The body of a request. It fails if it has not arrived in time.
+/// A request body that fails if it does not arrive in time.
 pub struct Patient<B> {
     body: B,
     late: Option<Pin<Box<Sleep>>>,
 }
 
 impl<B: Body> Patient<B> {
-    /// Gives a body 30 s from now.
+    /// Wraps a body that must arrive within [`BODY_TIMEOUT`].
     pub fn within_limit(body: B) -> Self {
         let late = (!body.is_end_stream()).then(|| Box::pin(sleep(LIMIT)));
         Self { body, late }
     }
 
-    /// Gives a body all the time that it takes.
+    /// Wraps a body without a timeout.
     pub fn for_ever(body: B) -> Self {
         Self { body, late: None }
     }

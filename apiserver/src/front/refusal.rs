@@ -1,4 +1,4 @@
-//! Refuses a request before it reaches its handler, in the client's protocol.
+//! Rejects a request before it reaches its handler, in the client's protocol.
 
 use axum::response::IntoResponse;
 use http::header::CONTENT_TYPE;
@@ -8,13 +8,13 @@ use tonic::body::Body;
 
 use crate::{grpc, rest};
 
-/// The way in which a request is refused, if it is.
+/// The format in which a request would be rejected.
 pub struct Refusal {
-    /// `None` for gRPC, which has one form.
+    /// `None` for gRPC, which has only one format.
     form: Option<rest::Form>,
 }
 
-/// Prepares the refusal of a request.
+/// Captures the client's protocol and format, so that the request can be rejected later.
 pub fn refusal<B>(request: &Request<B>) -> Refusal {
     let content_type = request.headers().get(CONTENT_TYPE);
     let is_grpc = content_type.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc"));
@@ -23,7 +23,7 @@ pub fn refusal<B>(request: &Request<B>) -> Refusal {
 }
 
 impl Refusal {
-    /// Returns the answer with this reason.
+    /// Returns the response for `error`.
     pub fn with(self, error: Error) -> Response<Body> {
         match self.form {
             None => grpc::status(error).into_http(),

@@ -1,4 +1,4 @@
-//! The access service: what callers may do, and who they are.
+//! The access service: reports the permissions and identity of callers.
 
 use squall_proto::squall::api::v1 as proto;
 use squall_proto::squall::api::v1::access_server::{Access, AccessServer};
@@ -9,7 +9,7 @@ use super::status::answered;
 use crate::authorization::{Action, Target};
 use crate::registry::Registry;
 
-/// Answers callers' questions about their own permissions and identity.
+/// Serves callers' queries about their own permissions and identity.
 pub struct AccessService {
     registry: Registry,
 }
@@ -52,7 +52,7 @@ impl Access for AccessService {
     async fn kinds(&self, request: Request<proto::KindsRequest>) -> Result<Response<proto::KindsReply>, Status> {
         let handlers = handlers_of(&self.registry, &request)?;
         answered(async {
-            // As over REST, whoever may see the API may see its kinds.
+            // As in REST, access to API discovery includes access to the list of kinds.
             handlers.authorize_path("/apis")?;
             self.registry.catch_up().await?;
             Ok(proto::KindsReply { definitions: handlers.kinds(&request.into_inner().name)? })

@@ -13,9 +13,9 @@ use tonic::{Request, Response, Status};
 use crate::raft::ProposeError;
 use crate::registry::Registry;
 
-/// A member is not ready if no quorum answers within this time.
+/// A member is not ready if no quorum responds within this time.
 const READY_PATIENCE: Duration = Duration::from_millis(500);
-/// How long to wait for the journal to have all that the store has.
+/// How long to wait for the journal to catch up with the store.
 const JOURNAL_PATIENCE: Duration = Duration::from_secs(10);
 /// How long to wait for a snapshot to be written.
 const SNAPSHOT_PATIENCE: Duration = Duration::from_secs(120);
@@ -58,7 +58,7 @@ impl Admin for AdminService {
             return Err(Status::unavailable("this apiserver has lost contact with the others and would miss changes"));
         }
         if !follow {
-            // Everything acknowledged before the call is in it.
+            // Wait until the journal contains every write acknowledged before this call.
             let member = self.registry.member();
             member.read_barrier(later(Instant::now(), READY_PATIENCE)).await.map_err(refused)?;
             let written = journal.reaches(member.view().state().revision());
@@ -66,7 +66,8 @@ impl Admin for AdminService {
             tokio::time::timeout(JOURNAL_PATIENCE, written).await.map_err(late)?;
         }
         let broken = |error: std::io::Error| Status::internal(format!("reading the journal: {error}"));
-        // It ends when the others can no longer be reached, as a watch does. The client goes on elsewhere.
+        // Like a watch, the stream ends when this member loses contact with its peers. The client resumes on another
+        // member.
         let lost = async move { lost.wait_for(|lost| *lost).await.map(drop).ok() };
         let pieces = journal.read(from, follow).await.map_err(broken)?.take_until(Box::pin(lost));
         Ok(Response::new(

@@ -17,25 +17,25 @@ pub use admin::AdminService;
 pub use objects::ObjectsService;
 pub(crate) use status::status;
 
-/// Returns the caller that the connection has identified, or the anonymous one.
+/// Returns the authenticated caller of a request, or the anonymous caller.
 fn caller_of<T>(request: &Request<T>) -> Caller {
     request.extensions().get().cloned().unwrap_or_else(Caller::anonymous)
 }
 
-/// Returns the handlers that act on behalf of the request's caller, or of the user whom it stands in for.
+/// Returns the handlers for the request's caller, or for the user that the caller impersonates.
 fn handlers_of<T>(registry: &Registry, request: &Request<T>) -> Result<Handlers, Status> {
     let handlers = Handlers::new(registry.clone(), caller_of(request));
     handlers.acting(request.metadata().as_ref()).map_err(status)
 }
 
-/// Rejects everyone except the callers that the server trusts like itself: other members and administrators.
+/// Rejects all callers except `system:masters`: other members and administrators.
 pub fn masters_only(request: Request<()>) -> Result<Request<()>, Status> {
     only(request, Caller::is_master, "is not in the group \"system:masters\"")
 }
 
-/// Rejects everyone except other members: not even an administrator speaks for one.
+/// Rejects all callers except other members, including administrators.
 pub fn members_only(request: Request<()>) -> Result<Request<()>, Status> {
-    only(request, Caller::is_member, "is no member of the group of apiservers")
+    only(request, Caller::is_member, "is not a member of the apiserver Raft group")
 }
 
 fn only(request: Request<()>, fits: fn(&Caller) -> bool, reason: &str) -> Result<Request<()>, Status> {

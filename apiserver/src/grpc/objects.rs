@@ -21,7 +21,7 @@ use crate::watch::{Event, Fate};
 
 /// Maximum request size (Kubernetes: 3 MiB).
 const MAX_REQUEST_BYTES: usize = 3 << 20;
-/// A list whose objects exceed this size continues on another page, because a gRPC message is in memory as a whole.
+/// The maximum size of a list page. A gRPC message is held in memory as a whole, so larger lists are paginated.
 const MAX_PAGE_BYTES: usize = 8 << 20;
 
 /// Serves objects to clients.
@@ -232,9 +232,9 @@ impl Objects for ObjectsService {
     }
 }
 
-/// Finds the resource of a request.
+/// Resolves the resource of a request.
 pub(super) async fn resource_of(registry: &Registry, resource: Option<proto::Resource>) -> Result<ResourceRef, Error> {
-    let resource = resource.ok_or_else(|| Error::bad_request("the request names no resource"))?;
+    let resource = resource.ok_or_else(|| Error::bad_request("the request does not specify a resource"))?;
     let served = registry.find_kind(&resource.group, &resource.version, &resource.plural).await?;
     ResourceRef::parse(resource, served)
 }

@@ -1,4 +1,5 @@
-//! Errors as gRPC statuses: a code for any client, and Kubernetes' `Status` in the details for ours.
+//! Converts errors to gRPC statuses. The code is for any client; Squall's clients read the Kubernetes `Status` in the
+//! details.
 
 use std::future::Future;
 
@@ -9,7 +10,7 @@ use tonic::{Code, Response, Status};
 
 use crate::front::fairness::AnswerBytes;
 
-/// Answers with the outcome of some work, and its length.
+/// Awaits `work` and returns its result as a response annotated with its encoded length.
 pub(super) async fn answered<T: Message>(work: impl Future<Output = Result<T, Error>>) -> Result<Response<T>, Status> {
     let mut response = work.await.map(Response::new).map_err(status)?;
     let bytes = AnswerBytes(response.get_ref().encoded_len());
@@ -17,10 +18,10 @@ pub(super) async fn answered<T: Message>(work: impl Future<Output = Result<T, Er
     Ok(response)
 }
 
-/// Length of a stream that is idle most of the time.
+/// The bytes reserved for a stream, which is idle most of the time.
 const IDLE: AnswerBytes = AnswerBytes(1 << 10);
 
-/// Answers with the stream that some work opens.
+/// Awaits `work` and returns the stream that it opens as a response.
 pub(super) async fn opened<T>(work: impl Future<Output = Result<T, Error>>) -> Result<Response<T>, Status> {
     let mut response = work.await.map(Response::new).map_err(status)?;
     response.extensions_mut().insert(IDLE);

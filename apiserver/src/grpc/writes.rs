@@ -1,4 +1,4 @@
-//! The writes of the objects service, one by one or many in one call.
+//! The writes of the objects service, single or batched.
 
 use futures_util::stream::{BoxStream, FuturesUnordered};
 use futures_util::{FutureExt, StreamExt};
@@ -62,7 +62,7 @@ pub(super) async fn delete(handlers: &Handlers, request: proto::DeleteRequest) -
     Box::pin(handlers.delete(&resource, &how, options)).await.map(reply_of)
 }
 
-/// Begins all writes of a call. One that waits, such as for a webhook, does not delay the outcomes of the others.
+/// Starts all writes of a batch concurrently. A write that waits, for example for a webhook, does not delay the others.
 pub(super) fn all(
     handlers: &Handlers,
     request: proto::WriteRequest,
@@ -72,12 +72,12 @@ pub(super) fn all(
     }
     let outcomes = (0..).zip(request.operations).map(|(place, operation)| {
         let handlers = handlers.clone();
-        // One that panics does not take the others with it.
+        // A panic in one write must not abort the others.
         let written = Guarded::new(async move { one(&handlers, &operation).await });
         written.map(move |written| {
             let written = written.unwrap_or_else(|panic| {
                 tracing::error!(panic, "a write panicked");
-                Err(Error::internal("the handler of this write panicked; the apiserver's log says where"))
+                Err(Error::internal("the write handler panicked; see the apiserver log for details"))
             });
             let outcome = written.map_or_else(|error| Outcome::Failure(failure(&status(error))), Outcome::Reply);
             Ok(proto::WriteReply { place, outcome: Some(outcome) })
@@ -88,7 +88,7 @@ pub(super) fn all(
 
 async fn one(handlers: &Handlers, operation: &[u8]) -> Result<proto::ObjectReply, Error> {
     let operation = proto::Operation::decode(operation)
-        .map_err(|error| Error::bad_request(format!("the operation cannot be read: {error}")))?;
+        .map_err(|error| Error::bad_request(format!("failed to decode the operation: {error}")))?;
     let handlers = match &operation.impersonation {
         Some(proto::Impersonation { user, groups }) => handlers.acting_as(user, groups)?,
         None => handlers.clone(),
@@ -98,7 +98,7 @@ async fn one(handlers: &Handlers, operation: &[u8]) -> Result<proto::ObjectReply
         Some(Write::Update(request)) => update(&handlers, request).await,
         Some(Write::Patch(request)) => patch(&handlers, request).await,
         Some(Write::Delete(request)) => delete(&handlers, request).await,
-        None => Err(Error::bad_request("the operation writes nothing")),
+        None => Err(Error::bad_request("the operation contains no write")),
     }
 }
 

@@ -1,7 +1,7 @@
-//! Writes that take the long way: objects that are stored in another version are converted on their way in, and the answer
-//! on its way out; and the users' webhooks and policies see an object as it would be stored, before it is.
+//! The slow path for writes that need version conversion or dynamic admission. Objects are converted to the storage
+//! version, and responses back to the requested version. Webhooks and policies see an object as it would be stored.
 //!
-//! Most clusters have none of these. Their writes take the short way, and do not carry the state of the long one.
+//! Most clusters need neither. Their writes take the fast path, whose futures do not include the state of this one.
 
 use squall_api::decode::Decoded;
 use squall_api::error::Reason;
@@ -15,7 +15,7 @@ use crate::registry::{Reply, create_on_update, in_place};
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::RequestId;
 
-/// A resource in the version of the request, and in the stored one.
+/// A resource in both the requested version and the storage version.
 #[derive(Clone, Copy)]
 pub(super) struct Both<'a> {
     pub(super) requested: &'a ResourceRef,
@@ -29,16 +29,16 @@ impl<'a> Both<'a> {
 }
 
 impl Handlers {
-    /// Returns the resource in its stored version if a write of it takes the long way.
+    /// Returns the resource in its storage version if a write to it needs the slow path.
     pub(super) fn detour(&self, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
-        // The registry converts what it finds in an earlier version.
+        // The registry itself converts objects that are stored in an older version.
         match stored(&self.registry, resource)?.filter(|stored| stored.kind != resource.kind) {
             None if has_say(&self.registry, resource.kind) => Ok(Some(resource.clone())),
             stored => Ok(stored),
         }
     }
 
-    /// Begins to ask the webhooks and policies.
+    /// Starts dynamic admission for a request.
     fn admission<'a>(
         &'a self,
         of: Both<'a>,
@@ -59,7 +59,7 @@ impl Handlers {
         if !has_say(&self.registry, of.stored.kind) {
             return self.answer(of, self.registry.create(of.stored, new, options).await?).await;
         }
-        // The trial and the write make up the same name and uid.
+        // The dry run and the real write must generate the same name and UID.
         let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
         let options = &WriteOptions { request_id: Some(id), uid: Some(Uuid::new_v4()), ..options.clone() };
         let mut admission = self.admission(of, Operation::Create, options)?;
@@ -73,7 +73,7 @@ impl Handlers {
             Ok(trial) => {
                 admission.validate(Pair { new: Some(&self.object(of.stored, &trial)?), old: None }).await?;
             }
-            // A repeated request finds its own object, and gets the answer of the first one.
+            // A retried request conflicts with its own object, and gets the response of the first attempt.
             Err(error) if error.is(Reason::AlreadyExists) && self.registry.has_created(id).await? => {}
             Err(error) => return Err(error),
         }
@@ -96,7 +96,8 @@ impl Handlers {
         self.answer(of, reply).await
     }
 
-    /// Makes an update again if the object changes while others look at it, unless the client wants a certain version.
+    /// Updates an object with dynamic admission. Retries if the object changes during admission, unless the client
+    /// specified a resource version.
     async fn update_reviewed(&self, of: Both<'_>, mut new: Decoded, options: &WriteOptions) -> Result<Reply, Error> {
         let id = options.request_id.unwrap_or_else(|| Uuid::new_v4().into_bytes());
         if options.request_id.is_some()
@@ -133,7 +134,7 @@ impl Handlers {
             new.object = object;
         }
         if new.object.meta().resource_version.is_empty() {
-            // They have judged a change of this version and no other.
+            // The admission decision is only valid for this version of the object.
             new.object.meta_mut().resource_version.clone_from(&old.meta().resource_version);
         }
         let trial = self.registry.update(of.stored, new.clone(), &dry(options)).await?;
@@ -178,10 +179,10 @@ impl Handlers {
     }
 }
 
-/// How often a change is made again because the object has changed meanwhile.
+/// The maximum number of attempts when the object keeps changing concurrently.
 const ATTEMPTS: usize = 5;
 
-/// Returns the IDs of the tries of a request. A repeated request has the same ones.
+/// Returns the request IDs for the attempts of a request. A retried request gets the same IDs.
 pub(super) fn tries(id: RequestId) -> impl Iterator<Item = RequestId> {
     (0..ATTEMPTS).map(move |number| numbered(id, number))
 }

@@ -12,7 +12,7 @@ use squall_proto::TYPE_PREFIX;
 
 /// Prefix of Kubernetes' protobuf encoding.
 pub const PROTOBUF_MAGIC: &[u8] = b"k8s\0";
-/// Number of bytes of an unreadable body that its error shows.
+/// The number of bytes of an undecodable body to include in the error.
 const SHOWN: usize = 30;
 
 /// A request body and its encoding.
@@ -49,7 +49,7 @@ impl Body {
                 }
                 let object = Object::decode(kind, &any.value)?;
                 match kind {
-                    // Its fields are JSON, which the schema has yet to see.
+                    // A custom object's fields are JSON, and must still be checked against its schema.
                     Kind::Custom(_) => decode::from_json(expected, object.to_json(), validation),
                     _ => Ok(Decoded { object, warnings: Vec::new() }),
                 }
@@ -69,14 +69,14 @@ impl Body {
         }
     }
 
-    /// Parses the body as a document: an object of this kind, or a part of one.
+    /// Parses the body as a full or partial object of this kind.
     pub fn document(self, kind: Kind) -> Result<Value, Error> {
         let json = self.value(kind.info().kind)?;
         check_document(&json, kind)?;
         Ok(json)
     }
 
-    /// Parses the body as a document; an error names this kind.
+    /// Parses the body as JSON or YAML. `kind` is used in errors.
     pub fn value(self, kind: &str) -> Result<Value, Error> {
         match self {
             Self::Json(bytes) => json(&bytes, kind),

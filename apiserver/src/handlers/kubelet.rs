@@ -1,4 +1,4 @@
-//! The kubelet of a pod's node, which knows what happens in the pod's containers.
+//! Connects to the kubelet of a pod's node.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::request::{ResourceRef, Subresource};
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Handlers {
-    /// Returns the pod of a request, whose caller was authorized.
+    /// Returns the pod of a request. The caller must already be authorized.
     pub(super) async fn pod_of(&self, resource: &ResourceRef) -> Result<Pod, Error> {
         match Object::from_any(&self.registry().get(&resource.part(Subresource::Whole), "").await?)? {
             Object::Pod(pod) => Ok(*pod),
@@ -22,7 +22,7 @@ impl Handlers {
         }
     }
 
-    /// Connects to the kubelet of a pod's node when it is first called.
+    /// Returns a lazily connected client for the kubelet of a pod's node.
     pub(super) async fn kubelet_of(&self, pod: &Pod) -> Result<KubeletClient<Channel>, Error> {
         let name = &pod.spec.node_name;
         if name.is_empty() {
@@ -31,7 +31,7 @@ impl Handlers {
         self.kubelet_on(&self.node(name).await?)
     }
 
-    /// Returns a node, as this member knows it.
+    /// Returns a node from this member's local state.
     pub(super) async fn node(&self, name: &str) -> Result<Node, Error> {
         let resource = ResourceRef::object(Kind::Node, "", name);
         match Object::from_any(&self.registry().get(&resource, "0").await?)? {
@@ -40,7 +40,7 @@ impl Handlers {
         }
     }
 
-    /// Connects to the kubelet of a node when it is first called.
+    /// Returns a lazily connected client for the kubelet of a node.
     pub(super) fn kubelet_on(&self, node: &Node) -> Result<KubeletClient<Channel>, Error> {
         let endpoint = Endpoint::from_shared(address_of(node)?).map_err(Error::internal)?.connect_timeout(PATIENCE);
         let channel = self.registry().network().kubelet(endpoint).map_err(Error::internal)?;
@@ -53,11 +53,11 @@ fn address_of(node: &Node) -> Result<String, Error> {
     let address = node.status.addresses.iter().find(|address| address.r#type == "InternalIP");
     match address {
         Some(address) if port != 0 => Ok(format!("https://{}:{port}", address.address)),
-        _ => Err(Error::internal(format!("node {:?} does not report where its kubelet listens", node.metadata.name))),
+        _ => Err(Error::internal(format!("node {:?} does not report a kubelet address", node.metadata.name))),
     }
 }
 
-/// Returns the name of the container that a request means.
+/// Returns the name of the container that a request refers to.
 pub(super) fn container_of(pod: &Pod, named: &str) -> Result<String, Error> {
     let name = &pod.metadata.name;
     let names = |list: &[Container]| list.iter().map(|c| c.name.clone()).collect::<Vec<_>>();

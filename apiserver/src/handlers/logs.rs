@@ -34,7 +34,7 @@ pub struct LogQuery {
     pub limit_bytes: Option<i64>,
 }
 
-/// Log lines, one piece at a time.
+/// A stream of log chunks.
 pub type LogStream = BoxStream<'static, Result<Bytes, Error>>;
 
 impl Handlers {
@@ -48,7 +48,7 @@ impl Handlers {
             pod_namespace: pod.metadata.namespace.clone(),
             pod_name: pod.metadata.name.clone(),
             container,
-            // A container that is about to start again has only its last log.
+            // For a container that is waiting to restart, the latest log is already the previous instance's.
             previous: query.previous && waits != Some(Waits::Again),
             follow: query.follow,
             tail_lines: query.tail_lines.filter(|lines| *lines >= 0),
@@ -60,12 +60,12 @@ impl Handlers {
     }
 }
 
-/// The reason why a container does not run.
+/// The state of a waiting container.
 #[derive(Debug, PartialEq, Eq)]
 enum Waits {
-    /// For its first start, for this reason.
+    /// Waiting for its first start, with the reason.
     First(String),
-    /// To start again.
+    /// Waiting to restart.
     Again,
 }
 
@@ -76,7 +76,7 @@ fn waits(pod: &Pod, container: &str) -> Option<Waits> {
     Some(if status.last_state.terminated.is_some() { Waits::Again } else { Waits::First(reason.clone()) })
 }
 
-/// Adds to the refusal of a kubelet why the container has not started (Kubernetes: `validateContainerLogStatus`).
+/// Adds the waiting reason to the kubelet's error (Kubernetes: `validateContainerLogStatus`).
 fn with_reason(error: Error, waits: Option<&Waits>) -> Error {
     let Some(Waits::First(reason)) = waits.filter(|_| error.status.message.ends_with("is waiting to start")) else {
         return error;

@@ -1,4 +1,4 @@
-//! The usage of pods and nodes (`metrics.k8s.io`), which the kubelets report, as to the metrics server.
+//! Pod and node resource usage (`metrics.k8s.io`), collected from the kubelets as metrics-server does.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
@@ -19,14 +19,14 @@ use crate::authorization::{Action, Target, Verb};
 use crate::registry::{ListOptions, Selection, VersionOptions, decode_stored};
 use crate::request::ResourceRef;
 
-/// How many seconds a measurement takes, in the cluster's time.
+/// The measurement window, in seconds of cluster time.
 const WINDOW: i64 = 15;
-/// How long a kubelet may take to answer.
+/// The timeout for a kubelet's response.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// How many kubelets are asked at the same time.
+/// The maximum number of kubelets queried concurrently.
 const AT_ONCE: usize = 32;
 
-/// Returns the kind whose usage a resource of the API group shows.
+/// Returns the kind that a `metrics.k8s.io` resource reports on.
 #[must_use]
 pub fn measured(group: &str, version: &str, plural: &str) -> Option<Kind> {
     match plural {
@@ -37,8 +37,8 @@ pub fn measured(group: &str, version: &str, plural: &str) -> Option<Kind> {
 }
 
 impl Handlers {
-    /// Returns what pods or nodes use: those that the selectors choose, or the one that the resource names. Those that are
-    /// not measured are left out.
+    /// Returns the usage of the pods or nodes that match the selectors, or of the named one. Objects without
+    /// measurements are omitted.
     pub async fn metrics(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Metrics>, Error> {
         let verb = if resource.name.is_empty() { Verb::List } else { Verb::Get };
         let (kind, namespace, name) = (resource.kind, resource.namespace.as_str(), resource.name.as_str());
@@ -69,7 +69,7 @@ impl Handlers {
         pods.iter().filter_map(metrics).collect()
     }
 
-    /// `only` is the name of the node if there is one.
+    /// `only` is the node name if a single node was requested, and otherwise empty.
     async fn node_metrics(&self, nodes: Vec<Node>, only: &str) -> Result<Vec<Metrics>, Error> {
         let fields = if only.is_empty() { String::new() } else { format!("spec.nodeName={only}") };
         let pods = typed::<Pod>(self.chosen(&ResourceRef::collection(Kind::Pod, ""), "", &fields).await?);
@@ -84,7 +84,7 @@ impl Handlers {
         Ok(nodes.iter().filter_map(metrics).collect())
     }
 
-    /// Returns objects as this member knows them.
+    /// Lists the matching objects from this member's local state.
     async fn chosen(&self, resource: &ResourceRef, labels: &str, fields: &str) -> Result<Vec<Object>, Error> {
         let selection = Selection::parse(resource, labels, fields)?;
         let versions = VersionOptions { version: "0", ..VersionOptions::default() };
@@ -93,7 +93,7 @@ impl Handlers {
         listing.entries.iter().map(|entry| decode_stored(resource.kind, entry)).collect()
     }
 
-    /// Reads what is measured on these nodes. Leaves out those that do not exist.
+    /// Collects the measurements of these nodes. Nodes that do not exist are omitted.
     async fn readings(&self, nodes: BTreeSet<String>) -> BTreeMap<String, Reading> {
         let reading = |name: String| async move {
             let reading = self.reading_of(&name).await.ok()?;
@@ -109,11 +109,11 @@ impl Handlers {
         let containers = match tokio::time::timeout(PATIENCE, kubelet.usage(UsageRequest {})).await {
             Ok(Ok(usage)) => Some(usage.into_inner().containers),
             Ok(Err(error)) => {
-                tracing::debug!(node = name, %error, "could not read what containers use");
+                tracing::debug!(node = name, %error, "failed to read container usage");
                 None
             }
             Err(_) => {
-                tracing::debug!(node = name, "the kubelet does not say in time what containers use");
+                tracing::debug!(node = name, "timed out reading container usage");
                 None
             }
         };

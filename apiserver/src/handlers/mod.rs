@@ -1,5 +1,5 @@
-//! The API calls on behalf of one caller, for gRPC and REST alike: check permissions, read the body, call the
-//! `registry`. Neither interface has rules of its own.
+//! The API operations, shared by gRPC and REST. Each handler authorizes the caller, decodes the body and calls the
+//! `registry`. Neither protocol adds rules of its own.
 
 mod admitted;
 mod body;
@@ -38,7 +38,7 @@ pub use write::{Deleting, PatchBody, TOKEN_REQUEST};
 pub struct Handlers {
     registry: Registry,
     caller: Caller,
-    /// The user agent of the request; `None` if the server asks itself.
+    /// The user agent of the request, or `None` for the server's internal requests.
     agent: Option<HeaderValue>,
 }
 
@@ -49,14 +49,14 @@ impl Handlers {
         Self { registry, caller, agent: None }
     }
 
-    /// Returns the handlers of the caller that a request's headers stand in for; the same ones if there is none.
+    /// Returns the handlers for a request with these headers, applying impersonation if the headers request it.
     pub fn acting(&self, headers: &HeaderMap) -> Result<Self, Error> {
         let caller = acting(self.caller.clone(), headers, |action| self.may(action))?;
         let agent = headers.get(USER_AGENT).cloned().unwrap_or(HeaderValue::from_static(""));
         Ok(Self { registry: self.registry.clone(), caller, agent: Some(agent) })
     }
 
-    /// Returns the handlers of a user whom this caller may stand in for.
+    /// Returns the handlers for an impersonated user, if the caller may impersonate that user.
     pub fn acting_as(&self, user: &str, groups: &[String]) -> Result<Self, Error> {
         let caller = acting_as(&self.caller, user, groups, |action| self.may(action))?;
         Ok(Self { caller, ..self.clone() })
@@ -89,7 +89,8 @@ impl Handlers {
             group: info.group,
             resource: info.plural,
             subresource: resource.subresource.as_str(),
-            // Kubernetes: a namespace is in itself, so that a RoleBinding there permits to read it.
+            // Kubernetes treats a Namespace as being inside itself, so a RoleBinding in the namespace can grant access
+            // to it.
             namespace: if resource.kind == Kind::Namespace { &resource.name } else { &resource.namespace },
             name: &resource.name,
         };

@@ -20,7 +20,7 @@ use crate::request::ResourceRef;
 use crate::store::Revision;
 use crate::watch::Watcher;
 
-/// Without a client timeout, a watch ends after this time or up to twice this time (Kubernetes: 30 to 60 minutes).
+/// Without a client timeout, a watch ends after one to two times this many seconds (Kubernetes: 30 to 60 minutes).
 const WATCH_SECONDS: u64 = 1_800;
 
 /// The parameters of a list.
@@ -40,7 +40,7 @@ pub struct ListQuery {
     pub continue_token: String,
     /// `sendInitialEvents`, valid only for watches.
     pub send_initial_events: Option<bool>,
-    /// Whether an administrator gets revisions from the journal that Kubernetes no longer has.
+    /// Whether an administrator may read compacted revisions from the journal, which Kubernetes does not support.
     pub reaches_back: bool,
 }
 
@@ -56,7 +56,7 @@ pub struct WatchQuery {
 }
 
 impl ListQuery {
-    /// Returns the same query for exactly one revision. Kubernetes: a list of any revision comes in one piece.
+    /// Returns the same query for exactly one revision. Kubernetes does not paginate lists with `resourceVersion=0`.
     fn at(&self, revision: Revision) -> Self {
         Self { version: revision.to_string(), matching: "Exact".to_owned(), limit: 0, ..self.clone() }
     }
@@ -96,10 +96,10 @@ impl Handlers {
         Ok(found)
     }
 
-    /// A kubelet may read only what a pod bound to its node reads from (Kubernetes: the node authorizer).
+    /// Restricts a kubelet to objects that a pod on its node references (Kubernetes: the node authorizer).
     async fn restrict_reads(&self, resource: &ResourceRef) -> Result<(), Error> {
         let Some(node) = self.caller.node() else { return Ok(()) };
-        // A volume belongs to the pods of its claim.
+        // A PersistentVolume is authorized through its claim.
         let named = if admission::is_volume(resource.kind) {
             let volume = self.registry.get(resource, "").await.ok();
             let claim = volume.and_then(|volume| admission::claim_of(&Object::from_any(&volume).ok()?));
@@ -119,7 +119,7 @@ impl Handlers {
         Err(admission::no_relationship(node, resource))
     }
 
-    /// Returns the definitions of the kinds that users have defined: one of them, or all without their schemas.
+    /// Returns the CRD called `name`. If `name` is empty, returns all CRDs without their schemas.
     pub fn kinds(&self, name: &str) -> Result<Vec<CustomResourceDefinition>, Error> {
         let established = self.registry.definitions().into_iter();
         let names = established.map(|definition| format!("{}.{}", definition.names().plural, definition.group()));
@@ -146,7 +146,7 @@ impl Handlers {
 
     async fn list_here(&self, resource: &ResourceRef, query: &ListQuery, max_bytes: usize) -> Result<Listing, Error> {
         admission::restrict_node_list(&self.caller, resource, &query.fields)?;
-        // That costs as much as a restart.
+        // Reading from the journal is as expensive as a restart.
         let reaches_back = query.reaches_back && self.caller.is_master();
         let options = ListOptions { versions: query.versions(), limit: query.limit, max_bytes, reaches_back };
         let list = |resource: ResourceRef| async move {
@@ -161,7 +161,7 @@ impl Handlers {
         self.reading(resource, list).await
     }
 
-    /// Reads by the rules of the most recent definition of a custom kind. If they are replaced meanwhile, it is read again.
+    /// Runs `read`, and retries once if the resource's CRD changed in the meantime.
     async fn reading<T, R: Future<Output = Result<T, Error>>>(
         &self,
         resource: &ResourceRef,
@@ -212,7 +212,7 @@ impl Handlers {
     }
 }
 
-/// A client that only needs names and columns need not read every schema: any value fits these.
+/// Replaces the schemas with one that accepts any value, for clients that only need names and columns.
 fn without_schemas(mut definition: CustomResourceDefinition) -> CustomResourceDefinition {
     for version in &mut definition.spec.versions {
         let anything = JsonSchemaProps {

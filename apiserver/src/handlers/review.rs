@@ -11,7 +11,7 @@ use crate::authorization::{Action, own_rules};
 pub struct Review {
     /// Whether the action is permitted.
     pub allowed: bool,
-    /// Names the role that permits it; empty if none does.
+    /// Names the role that permits the action; empty if no role does.
     pub reason: String,
 }
 
@@ -23,7 +23,7 @@ impl Handlers {
         Review { allowed: reason.is_some(), reason: reason.unwrap_or_default() }
     }
 
-    /// Returns everything that the caller may do in a namespace: by the fixed roles, and by the stored ones.
+    /// Returns the caller's built-in and stored rules in a namespace.
     #[must_use]
     pub fn rules(&self, namespace: &str) -> Vec<PolicyRule> {
         let mut rules = own_rules(&self.caller);

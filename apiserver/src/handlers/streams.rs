@@ -1,9 +1,9 @@
-//! Streams into a pod, through the kubelet of its node: the input and the output of a command, and connections to ports.
+//! Streams to a pod through its node's kubelet: exec, attach and port forwarding.
 
 use bytes::Bytes;
 use futures_util::stream::{self, BoxStream, StreamExt};
 use squall_api::Error;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as OutputChunk;
 use squall_proto::squall::node::v1 as proto;
 use squall_proto::squall::node::v1::exec_input::Input;
 use squall_proto::squall::node::v1::forward_input::Input as Forwarded;
@@ -22,18 +22,18 @@ use crate::request::ResourceRef;
 pub struct Command {
     /// Container name; may be empty if the pod has only one container.
     pub container: String,
-    /// The command and its arguments. Without any, the streams lead to the process of the container.
+    /// The command and its arguments. If empty, the streams attach to the container's main process.
     pub words: Vec<String>,
-    /// Whether it reads its input.
+    /// Whether to forward stdin.
     pub stdin: bool,
-    /// Whether a terminal is at the other end.
+    /// Whether the client is a terminal.
     pub tty: bool,
 }
 
-/// The output of a command, and its exit code at the end.
-pub type Output = BoxStream<'static, Result<Piece, Error>>;
+/// The output of a command, followed by its exit code.
+pub type Output = BoxStream<'static, Result<OutputChunk, Error>>;
 
-/// The ports of a pod.
+/// A handle for connecting to the ports of a pod.
 #[derive(Clone)]
 pub struct Ports {
     kubelet: KubeletClient<Channel>,
@@ -44,7 +44,7 @@ pub struct Ports {
 }
 
 impl Handlers {
-    /// Runs a command in a container. It ends when its output is dropped.
+    /// Runs a command in a container. Dropping the output stops the command.
     pub async fn run(
         &self,
         resource: &ResourceRef,
@@ -68,7 +68,7 @@ impl Handlers {
         Ok(output.filter_map(|piece| async { piece.map(|piece| piece.output).map_err(broken).transpose() }).boxed())
     }
 
-    /// Finds the ports of a pod. Nothing is connected yet.
+    /// Prepares port forwarding to a pod, without connecting yet.
     pub async fn ports(&self, resource: &ResourceRef) -> Result<Ports, Error> {
         self.authorize(Verb::Create, resource)?;
         let pod = self.pod_of(resource).await?;
@@ -79,7 +79,7 @@ impl Handlers {
 }
 
 impl Ports {
-    /// Connects to a port. Returns the bytes that it answers with. An error is a text for the user.
+    /// Connects to a port and returns the bytes received from it. Errors are messages for the client.
     pub async fn connect(
         &self,
         port: u16,
@@ -96,11 +96,11 @@ impl Ports {
     }
 }
 
-/// Kubernetes: the kubelet refuses before the connection carries streams.
+/// Converts an error that the kubelet returned before the connection was upgraded, worded as in Kubernetes.
 fn refused(status: tonic::Status) -> Error {
     Error::internal(format!("unable to upgrade connection: {}", status.message()))
 }
 
 fn broken(status: tonic::Status) -> Error {
-    Error::internal(format!("the connection to the container broke: {}", status.message()))
+    Error::internal(format!("the connection to the container failed: {}", status.message()))
 }

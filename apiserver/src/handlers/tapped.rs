@@ -1,5 +1,5 @@
-//! Requests on which somebody rules (`squall_process::faults::taps`): this tells of each of their steps, and carries out the
-//! verdict. A client sees only what a real apiserver may do to it.
+//! Request interception by taps (`squall_process::faults::taps`). Each stage of a request is reported to the tap, and
+//! the tap's verdict is applied. A client only sees behavior that a real apiserver could show.
 
 use std::collections::VecDeque;
 
@@ -19,10 +19,10 @@ use crate::request::{ResourceRef, Served};
 use crate::store::Revision;
 use crate::watch::{Event, Fate, Watcher};
 
-/// The message of the error that stands for no answer at all.
+/// The error message that marks a response to be dropped.
 const LOST: &str = "the connection was lost";
 
-/// Whether the client is to get no answer.
+/// Returns whether the client must get no response.
 #[must_use]
 pub fn is_lost(error: &Error) -> bool {
     error.is(Reason::Timeout) && error.status.message == LOST
@@ -37,7 +37,7 @@ pub(super) enum Says<'a> {
     Patch(&'a Bytes),
 }
 
-/// A permitted request. Most have no tap.
+/// An authorized request in progress, with its tap state. Most requests have no tap.
 pub(super) struct Admitted(Option<Box<Tapped>>);
 
 struct Tapped {
@@ -46,14 +46,14 @@ struct Tapped {
     older: Option<Revision>,
 }
 
-/// An answer, as a tap is told of it.
+/// A response that can be reported to a tap.
 pub(super) trait Answer {
-    /// Adds what it shows to a step.
+    /// Adds the contents of the response to `step`.
     fn tell(&self, step: &mut Step);
 }
 
 impl Handlers {
-    /// Returns an error if the caller may not make a request. A tap learns of the refusal.
+    /// Returns an error if the caller may not make a request, and reports the denial to the tap.
     pub async fn permit(&self, verb: Verb, resource: &ResourceRef) -> Result<(), Error> {
         match self.authorize(verb, resource) {
             Err(error) if self.is_tapped() => {
@@ -64,7 +64,7 @@ impl Handlers {
         }
     }
 
-    /// Lets a request begin: it is permitted, and no tap is against it.
+    /// Authorizes a request, and lets its tap reject it before it starts.
     pub(super) async fn admit(
         &self,
         verb: Verb,
@@ -75,13 +75,13 @@ impl Handlers {
         if !self.is_tapped() {
             return self.authorize(verb, resource).map(|()| Admitted(None));
         }
-        // In a box: the state of this wait would make every request larger.
+        // Boxed so that this future does not enlarge the future of every request.
         Box::pin(async {
             self.permit(verb, resource).await?;
             let mut call = Call { dry_run: dry_run.0, ..self.call(verb, resource) };
             says.tell(resource, &mut call);
             let older = match taps::ask(step(&call, Stage::Asked)).await {
-                // Kubernetes: only this version lets a member answer from whatever it has.
+                // Kubernetes only allows a stale read for `resourceVersion=0`.
                 Some(Verdict::Older(revision)) => Some(revision).filter(|_| call.version == "0"),
                 Some(verdict) => return Err(error_of(verdict, resource, &call.name)),
                 None => None,
@@ -99,7 +99,7 @@ impl Handlers {
         call(&self.caller, self.agent().unwrap_or_default(), verb, resource)
     }
 
-    /// Lets taps rule on a watch, also those that open later.
+    /// Wraps a watcher so that taps can intercept it, including taps that are opened later.
     pub(super) fn tapped(&self, watcher: Watcher, resource: &ResourceRef, query: &ListQuery) -> Watch {
         let mut call = self.call(Verb::Watch, resource);
         Says::Query(query).tell(resource, &mut call);
@@ -121,17 +121,17 @@ impl Handlers {
     }
 }
 
-/// Whether a write is only tried.
+/// Whether a write is a dry run.
 #[derive(Clone, Copy, Default)]
 pub(super) struct DryRun(pub bool);
 
 impl Admitted {
-    /// Returns the revision that a list has to be of, if a tap says so.
+    /// Returns the stale revision that the tap chose for a list, if any.
     pub(super) fn older(&self) -> Option<Revision> {
         self.0.as_ref()?.older
     }
 
-    /// Returns what the client gets for a result.
+    /// Reports `result` to the tap, and returns the result for the client.
     pub(super) async fn done<T: Answer>(self, result: Result<T, Error>) -> Result<T, Error> {
         let Some(tapped) = self.0 else { return result };
         let mut step = Step { code: 200, ..step(&tapped.call, Stage::Done) };
@@ -150,17 +150,17 @@ impl Admitted {
 pub struct Watch {
     stream: Box<Stream>,
     resource: ResourceRef,
-    /// The verdict that ends it, whenever it comes.
+    /// Resolves when a tap ends the watch.
     ending: BoxFuture<'static, Verdict>,
 }
 
 struct Stream {
     watcher: Watcher,
-    /// Objects up to this revision are those that it begins with.
+    /// The revision of the watch's initial objects.
     began: Revision,
     caller: Caller,
     call: Call,
-    /// The events that have been read and wait for their rulings.
+    /// Events that have been read and are waiting for a verdict.
     held: VecDeque<Event>,
 }
 
@@ -190,7 +190,7 @@ impl Watch {
 }
 
 impl Stream {
-    /// Returns the next events, or the verdict on the first of them.
+    /// Returns the next events, or the tap's verdict on the first event.
     async fn next(&mut self) -> Result<Result<Option<Vec<Event>>, Verdict>, Error> {
         if self.held.is_empty() {
             match self.watcher.next().await? {
@@ -232,7 +232,7 @@ fn step(call: &Call, stage: Stage) -> Step {
     Step { call: Some(call.clone()), stage: stage.into(), ..Step::default() }
 }
 
-/// Returns the error of a verdict, in the words of a real apiserver.
+/// Returns the error for a verdict, worded as by a real apiserver.
 fn error_of(verdict: Verdict, resource: &ResourceRef, name: &str) -> Error {
     match verdict {
         Verdict::Answer(409) => Error::modified(resource.kind, name),
@@ -256,7 +256,7 @@ impl Says<'_> {
                 call.version.clone_from(&query.version);
             }
             Self::Patch(bytes) => call.body = bytes.to_vec().into(),
-            // One that cannot be read is refused later. A binding or a scale is no object of this kind.
+            // An undecodable body is rejected later. A Binding or Scale body does not decode as this kind.
             Self::Object(body) => {
                 if let Ok(decoded) = body.clone().object(resource, FieldValidation::Ignore) {
                     let sent = whole(&decoded.object);
@@ -292,7 +292,7 @@ impl Answer for Watcher {
 
 impl Answer for Any {
     fn tell(&self, step: &mut Step) {
-        // A scale or a token is no object.
+        // A Scale or TokenRequest is not a stored object and is skipped.
         step.objects.extend(Object::from_any(self).ok().as_ref().map(whole));
     }
 }

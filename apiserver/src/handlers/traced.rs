@@ -1,12 +1,12 @@
-//! The span of a write that this apiserver serves.
+//! Tracing spans for the writes that this apiserver serves.
 
 use squall_process::traces::{Hop, Span, tracer};
 use uuid::Uuid;
 
 use crate::request::{ResourceRef, WriteOptions};
 
-/// Begins the span of a write, which ends when it is dropped. A write of a client without an id gets one, by which the
-/// other members know it.
+/// Starts the span of a write, which ends on drop. A write without a request ID is assigned one, so that other members
+/// can correlate their spans.
 pub(super) fn traced(verb: &str, resource: &ResourceRef, options: WriteOptions) -> (WriteOptions, Option<Span>) {
     if tracer().is_none() {
         return (options, None);

@@ -10,37 +10,39 @@ use squall_api::metrics::{ContainerMetrics, Metrics};
 use squall_api::quantity::{self, Milli, Quantity};
 use squall_proto::squall::cri::v1::ContainerUsage;
 
-/// The annotations by which a pod says what it uses. The value is `300m` for the first container, or `web=300m,log=10m`.
+/// The annotations with which a pod declares its usage. The value is `300m` for the first container, or
+/// `web=300m,log=10m`.
 const CPU: &str = "squall.dev/cpu";
 const MEMORY: &str = "squall.dev/memory";
-/// Billionths of a processor in a thousandth.
+/// Nanocores per millicore.
 const NANOS: i64 = 1_000_000;
 
 /// Amounts by container.
 type Amounts = BTreeMap<String, i64>;
 
-/// The facts about a node.
+/// The measurements from one node.
 #[derive(Debug, Clone, Default)]
 pub struct Reading {
-    /// How long its measurements take.
+    /// The length of the measurement window.
     pub window: Duration,
-    /// The usage of its containers; `None` if its kubelet does not answer.
+    /// The usage of the node's containers, or `None` if the kubelet did not respond.
     pub containers: Option<Vec<ContainerUsage>>,
 }
 
-/// The usage of a pod's containers over some time.
+/// The usage of a pod's containers over a time window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodUsage {
     time: Timestamp,
     window: Duration,
-    /// In billionths of a processor.
+    /// In nanocores.
     cpu: Amounts,
     /// In bytes.
     memory: Amounts,
 }
 
 impl PodUsage {
-    /// Returns what a running pod used. `None` if it says nothing, and one of its containers was not measured.
+    /// Returns the usage of a running pod. Returns `None` if the pod has no usage annotations and one of its containers
+    /// has not been measured.
     pub fn of(pod: &Pod, reading: &Reading, now: Timestamp) -> Option<Self> {
         if pod.status.phase != "Running" {
             return None;
@@ -91,7 +93,7 @@ impl PodUsage {
     }
 }
 
-/// Returns what a node used: the sum of its pods. `None` if its kubelet does not answer.
+/// Returns the usage of a node: the sum over its pods. Returns `None` if the kubelet did not respond.
 pub fn of_node<'a>(
     node: &Node,
     pods: impl Iterator<Item = &'a Pod>,
@@ -113,7 +115,7 @@ pub fn of_node<'a>(
     })
 }
 
-/// Kubernetes: metrics have the labels of what was measured, and were created when somebody asked.
+/// As in Kubernetes, metrics have the labels of the measured object, and the request time as their creation timestamp.
 fn metadata(of: &ObjectMeta, now: Timestamp) -> ObjectMeta {
     ObjectMeta {
         name: of.name.clone(),
@@ -124,7 +126,7 @@ fn metadata(of: &ObjectMeta, now: Timestamp) -> ObjectMeta {
     }
 }
 
-/// Returns the measurements of a pod's running containers. `None` if one of them has none yet.
+/// Returns the measurements of a pod's running containers, or `None` if any container has no measurement yet.
 fn measured<'a>(pod: &Pod, containers: &'a [ContainerUsage]) -> Option<Vec<&'a ContainerUsage>> {
     let statuses = pod.status.container_statuses.iter().chain(&pod.status.init_container_statuses);
     let mut running = statuses.filter(|status| status.state.running.is_some()).peekable();
@@ -133,7 +135,7 @@ fn measured<'a>(pod: &Pod, containers: &'a [ContainerUsage]) -> Option<Vec<&'a C
     running.map(|status| of(&status.name)).collect()
 }
 
-/// No container gets more of a processor than its limit.
+/// Caps each container's CPU usage at its limit.
 fn limited(pod: &Pod, mut used: Amounts) -> Amounts {
     for container in &pod.spec.containers {
         let limit = container.resources.limits.get("cpu").and_then(quantity::parse);
@@ -145,8 +147,8 @@ fn limited(pod: &Pod, mut used: Amounts) -> Amounts {
     used
 }
 
-/// Reads an amount for each container, in thousandths; those that are not named use nothing. `None` if the text makes no
-/// sense.
+/// Parses a usage annotation into milli-units per container. Unlisted containers use 0. Returns `None` if the text is
+/// invalid.
 fn said(pod: &Pod, text: &str) -> Option<Amounts> {
     let containers = &pod.spec.containers;
     let first = containers.first()?.name.as_str();
@@ -183,7 +185,7 @@ mod tests {
 
     const START: &str = "1970-01-01T00:00:00Z";
 
-    /// A pod with the containers `web`, which may use half a processor, and `log`, of which these run.
+    /// Returns a pod with the containers `web` (limited to 500m CPU) and `log`. `running` lists the running containers.
     fn pod(running: &[&str], annotations: serde_json::Value) -> Pod {
         let statuses: Vec<_> =
             running.iter().map(|name| json!({"name": name, "state": {"running": {"startedAt": START}}})).collect();
@@ -195,7 +197,7 @@ mod tests {
         .unwrap()
     }
 
-    /// Each of these containers has used so many thousandths of a processor, measured in the first 15 s.
+    /// Returns a reading of the first 15 s from pairs of container name and millicores.
     fn reading(measured: &[(&str, i64)]) -> Reading {
         let usage = |(name, milli): &(&str, i64)| ContainerUsage {
             pod_uid: "u".to_owned(),
@@ -237,7 +239,7 @@ mod tests {
         assert_eq!(
             used(&other, &reading(&[("web", 30)])),
             None,
-            "the measurement is of a pod that had its name before"
+            "the measurement belongs to an earlier pod with the same name"
         );
         other.status.phase = "Succeeded".to_owned();
         assert_eq!(used(&other, &reading(&[])), None);
@@ -273,6 +275,6 @@ mod tests {
         assert_eq!((metrics.usage["cpu"].string.as_str(), metrics.usage["memory"].string.as_str()), ("2030m", "1Mi"));
         let idle = of_node(&node, [].iter(), &reading(&[]), now).unwrap();
         assert_eq!((idle.usage["cpu"].string.as_str(), idle.usage["memory"].string.as_str()), ("0", "0"));
-        assert_eq!(of_node(&node, pods.iter(), &Reading::default(), now), None, "its kubelet does not answer");
+        assert_eq!(of_node(&node, pods.iter(), &Reading::default(), now), None, "the kubelet did not respond");
     }
 }

@@ -1,5 +1,5 @@
-//! Requests in a version other than the stored one, in which objects have another form: the object is converted on its way
-//! in, and the answer on its way out.
+//! Handles requests in a version other than the storage version. The request's object is converted to the storage
+//! version, and the response back to the requested version.
 
 use prost_types::Any;
 use squall_api::decode::Decoded;
@@ -32,7 +32,7 @@ impl Handlers {
         version: &str,
     ) -> Result<Any, Error> {
         let found = self.registry.get(stored, version).await?;
-        // The version of the request and the written one are often the same.
+        // The object is often already stored in the requested version.
         if stored.subresource == Subresource::Scale
             || (resource.kind == stored.kind && found.type_url == resource.kind.type_url())
         {
@@ -55,12 +55,12 @@ impl Handlers {
         Ok(Listing { served, ..listing })
     }
 
-    /// Converts the object of an answer.
+    /// Converts a response object to the requested version.
     async fn out(&self, resource: &ResourceRef, stored: &ResourceRef, any: &Any) -> Result<Any, Error> {
         Ok(self.read_out(resource, stored, any).await?.to_any())
     }
 
-    /// Returns an object that was read from the store in the version of a resource.
+    /// Decodes a stored object and converts it to the version of `resource`.
     pub(super) async fn read_out(
         &self,
         resource: &ResourceRef,
@@ -68,7 +68,7 @@ impl Handlers {
         any: &Any,
     ) -> Result<Object, Error> {
         let mut object = Object::from_any(any)?;
-        // It may have been stored in an earlier version, whose rules are others.
+        // The object may be stored in an older version with a different schema.
         if object.kind() == stored.kind {
             object.follow(stored.version.as_ref());
         }
@@ -79,7 +79,7 @@ impl Handlers {
         convert_one(&self.registry, object, &to.served()).await
     }
 
-    /// Checks a custom object by the schema of its own version, and converts it to the stored one.
+    /// Validates a custom object against the schema of its own version, and converts it to the storage version.
     pub(super) async fn for_storage(&self, of: Both<'_>, new: Decoded) -> Result<Decoded, Error> {
         let Decoded { object, warnings } = new;
         if object.kind() == of.stored.kind {
@@ -95,7 +95,7 @@ impl Handlers {
         Ok(Decoded { object: self.convert(object, of.stored).await?, warnings })
     }
 
-    /// Converts the answer to the version of the request.
+    /// Converts a reply to the requested version.
     pub(super) async fn answer(&self, of: Both<'_>, reply: Reply) -> Result<Reply, Error> {
         if reply.object.type_url == of.requested.kind.type_url() {
             return Ok(reply);
@@ -121,7 +121,7 @@ impl Handlers {
             return self.answer(of, reply).await;
         }
         let mut last = None;
-        // The store remembers what became of each try.
+        // The store records the outcome of each attempt.
         for id in tries(id) {
             let options = WriteOptions { request_id: Some(id), ..options.clone() };
             match self.try_change(of, change, &options).await {

@@ -35,7 +35,7 @@ pub struct PatchBody {
     pub content_type: String,
     /// Patch document, not decoded yet.
     pub bytes: Bytes,
-    /// The treatment of fields that others own, for an apply.
+    /// How a server-side apply handles fields owned by other managers.
     pub on_conflict: OnConflict,
 }
 
@@ -48,7 +48,7 @@ pub struct Deleting {
     pub version: String,
 }
 
-/// A write under way. Its state is thousands of bytes, of which each caller would have room for a copy without the box.
+/// A write in progress. It is boxed because the future is several kilobytes, which every caller would otherwise embed.
 type Writing = BoxFuture<'static, Result<Reply, Error>>;
 
 fn no_manager() -> Error {
@@ -57,16 +57,16 @@ fn no_manager() -> Error {
     Error::invalid_request("meta.k8s.io", "PatchOptions", &errors)
 }
 
-/// The message of a token request.
+/// The protobuf message name of a `TokenRequest`.
 pub const TOKEN_REQUEST: &str = "authentication.v1.TokenRequest";
-/// How often a write is tried with the rules of another definition.
+/// The maximum number of attempts when the CRD changes during a write.
 const DEFINITION_ATTEMPTS: usize = 5;
 /// Maximum number of events in one call.
 const MAX_RECORDED: usize = 256;
 
 impl Handlers {
-    /// Makes a write with a body of this length by the rules of the most recent definition of a custom kind: as long as these
-    /// are others than those that it went by, it is made again. The store refuses a write by rules that have been replaced.
+    /// Runs a write whose body has `bytes` bytes, and retries it if the resource's CRD changed in the meantime. The
+    /// store rejects writes that were validated against an outdated CRD.
     async fn write(
         &self,
         resource: &ResourceRef,
@@ -77,7 +77,7 @@ impl Handlers {
         let mut resource = resource.clone();
         for _ in 1..DEFINITION_ATTEMPTS {
             match self.placed(&resource, bytes, write(self.clone(), resource.clone())).await {
-                // It may have been done: another attempt could do it twice.
+                // After a timeout the write may have been applied, so a retry could apply it twice.
                 Err(error) if resource.version.is_some() && !error.is(Reason::Timeout) => {
                     match self.registry.renewed(&resource).await? {
                         Some(renewed) => resource = renewed,
@@ -90,7 +90,7 @@ impl Handlers {
         self.placed(&resource, bytes, write(self.clone(), resource.clone())).await
     }
 
-    /// Runs a write on this thread or, if it is heavy, on the one for such.
+    /// Runs a write on this thread, or on the heavy-write thread if it is large.
     async fn placed(&self, resource: &ResourceRef, bytes: usize, write: Writing) -> Result<Reply, Error> {
         match self.registry.heavy_thread(resource, bytes) {
             None => write.await,
@@ -153,7 +153,8 @@ impl Handlers {
         }
     }
 
-    /// Binds the pod that a binding in a namespace names. Kubernetes: an older way than by a part of the pod.
+    /// Binds the pod named in a Binding, through Kubernetes' legacy `bindings` resource instead of the pod's
+    /// subresource.
     pub async fn bind(&self, namespace: &str, body: Body, options: WriteOptions) -> Result<Reply, Error> {
         self.authorize_binding(namespace)?;
         let binding: Binding = body.clone().message("core.v1.Binding")?;
@@ -212,7 +213,7 @@ impl Handlers {
         }
     }
 
-    /// Returns the resource of a write: a scale is changed in the version in which its object is written.
+    /// Returns the resource to write to. A scale is written in the storage version of its object.
     fn scaled(&self, resource: ResourceRef) -> Result<ResourceRef, Error> {
         match resource.subresource {
             Subresource::Scale => Ok(stored(&self.registry, &resource)?.unwrap_or(resource)),
@@ -220,7 +221,7 @@ impl Handlers {
         }
     }
 
-    /// Changes a part of an object.
+    /// Patches an object.
     pub async fn patch(&self, resource: &ResourceRef, body: PatchBody, options: WriteOptions) -> Result<Reply, Error> {
         let (options, _span) = traced("patch", resource, options);
         let admitted = self.admit(Verb::Patch, resource, Says::Patch(&body.bytes), DryRun(options.dry_run)).await?;
@@ -297,7 +298,7 @@ impl Handlers {
         how: &Deleting,
         options: WriteOptions,
     ) -> Result<Vec<Object>, Error> {
-        // The ID is for the whole request: with the same one, all deletes but the first would look like repetitions.
+        // The request ID covers the whole request. If each delete used it, all but the first would look like retries.
         let options = WriteOptions { request_id: None, ..self.on_behalf(options) };
         let reader = Self::new(self.registry.clone(), squall_process::identity::Caller::server());
         let listing = reader.list(resource, query, usize::MAX).await?;
@@ -306,7 +307,7 @@ impl Handlers {
             let object = decode_stored(resource, entry)?;
             let meta = object.meta();
             let one = ResourceRef { namespace: meta.namespace.clone(), name: meta.name.clone(), ..resource.clone() };
-            // Nobody needs the answer in the version of the request.
+            // The reply is discarded, so it need not be converted to the requested version.
             let one = stored(&self.registry, &one)?.unwrap_or(one);
             match self.delete_here(&one, how, &options).await {
                 Ok(_) => deleted.push(object),
@@ -318,7 +319,7 @@ impl Handlers {
         Ok(deleted)
     }
 
-    /// The options of a write that may create the object.
+    /// Returns the options for a write that may create the object.
     fn creating(&self, resource: &ResourceRef, options: WriteOptions) -> WriteOptions {
         WriteOptions { no_creation: self.authorize(Verb::Create, resource).err(), ..self.on_behalf(options) }
     }

@@ -1,4 +1,4 @@
-//! The disk of this machine, which can be slow or full on demand (`squall_process::faults`).
+//! The local disk with fault injection: it can be made slow or full (`squall_process::faults`).
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -11,7 +11,7 @@ use squall_process::faults::{Bite, What, process};
 use super::disk::{Disk, Note, Output, Work};
 use super::local_disk::LocalDisk;
 
-/// How long the mutant that acknowledges writes too early delays the actual write.
+/// How long the `no-sync` mutant, which acknowledges writes too early, delays the actual write.
 const KEPT_BACK: Duration = Duration::from_secs(1);
 
 /// A [`LocalDisk`] that injects faults.
@@ -25,12 +25,12 @@ struct BreakableFile {
     since: std::time::Instant,
 }
 
-/// The disk takes no more bytes.
+/// Returns the active disk-full fault, if any.
 fn full() -> Option<Bite<()>> {
     process().worst(|what| matches!(what, What::Disk(disk) if disk.full).then_some(()))
 }
 
-/// The extra time that each fsync takes.
+/// Returns the active fault that delays each fsync, if any.
 fn sync_delay() -> Option<Bite<Duration>> {
     process().worst(|what| match what {
         What::Disk(disk) if disk.sync_delay_ms > 0 => Some(Duration::from_millis(disk.sync_delay_ms)),
@@ -81,7 +81,7 @@ impl Output for BreakableFile {
     }
 
     fn reserve(&mut self, len: usize) -> io::Result<()> {
-        // The mutant's file does not end where its writer believes.
+        // With the mutant, the file is shorter than its writer assumes.
         if Mutant::NoSync.is_on() { Ok(()) } else { self.file.reserve(len) }
     }
 }
@@ -93,7 +93,7 @@ impl Drop for BreakableFile {
     }
 }
 
-/// A note of a disk that keeps notes back as long as it keeps back what they are about.
+/// An in-place file that the `no-sync` mutant never updates, so that it cannot get ahead of the delayed data.
 struct BreakableNote(Box<dyn Note>);
 
 impl Note for BreakableNote {

@@ -1,4 +1,4 @@
-//! A disk: files, how they become durable, and where blocking disk work runs.
+//! The disk interface: files, durability, and where blocking disk work runs.
 
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -6,12 +6,12 @@ use std::path::{Path, PathBuf};
 use futures_util::future::BoxFuture;
 use tokio::sync::oneshot;
 
-/// Holds a member's log and snapshots. As on any disk, data is durable once the file is synced, and a created, changed
-/// or removed name once its folder is synced.
+/// Storage for a member's log and snapshots. File data is durable once the file is synced. A created, renamed or
+/// removed name is durable once its directory is synced.
 pub trait Disk: Send + Sync + 'static {
-    /// Creates a folder and its parents durably. Does nothing if it exists.
+    /// Creates a directory and its parents durably. Does nothing if it exists.
     fn create_folder(&self, path: &Path) -> io::Result<()>;
-    /// Lists the contents of a folder, sorted by name.
+    /// Lists the contents of a directory, sorted by name.
     fn files(&self, folder: &Path) -> io::Result<Vec<PathBuf>>;
     /// Returns the length of a file in bytes.
     fn size(&self, path: &Path) -> io::Result<u64>;
@@ -23,7 +23,7 @@ pub trait Disk: Send + Sync + 'static {
     fn create(&self, path: &Path) -> io::Result<Box<dyn Output>>;
     /// Opens a file for appending.
     fn append(&self, path: &Path) -> io::Result<Box<dyn Output>>;
-    /// Opens a note, or creates an empty one.
+    /// Opens an [`InPlaceFile`], or creates an empty one.
     fn note(&self, path: &Path) -> io::Result<Box<dyn Note>>;
     /// Truncates a file to this length, durably.
     fn truncate(&self, path: &Path, len: u64) -> io::Result<()>;
@@ -31,11 +31,11 @@ pub trait Disk: Send + Sync + 'static {
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()>;
     /// Removes a file.
     fn remove(&self, path: &Path) -> io::Result<()>;
-    /// Makes the names in a folder durable.
+    /// Makes the names in a directory durable.
     fn sync_folder(&self, path: &Path) -> io::Result<()>;
-    /// Locks a folder until the returned value is dropped. Returns `None` if someone else holds the lock.
+    /// Locks a directory until the returned value is dropped. Returns `None` if another process holds the lock.
     fn lock(&self, folder: &Path) -> io::Result<Option<Box<dyn Send + Sync>>>;
-    /// Runs work that waits for the disk, away from the threads that serve requests.
+    /// Runs blocking disk work off the threads that serve requests.
     fn run(&self, work: Work) -> io::Result<()>;
 }
 
@@ -44,19 +44,20 @@ pub trait Output: Write + Send {
     /// Makes all written data durable.
     fn sync(&mut self) -> io::Result<()>;
 
-    /// Writes zeros behind what has been written. The next writes take their place.
+    /// Preallocates `len` zero bytes after the written data. Later writes overwrite them.
     fn reserve(&mut self, len: usize) -> io::Result<()>;
 }
 
-/// A few bytes that are replaced in place.
+/// A small file that is overwritten in place.
 pub trait Note: Send {
-    /// Replaces the bytes, without a sync: after a power loss, earlier ones may be back. A killed process leaves these.
+    /// Overwrites the contents without syncing. The new contents survive a process crash, but not necessarily a power
+    /// loss.
     fn put(&mut self, bytes: &[u8]) -> io::Result<()>;
 }
 
-/// Work that waits for the disk.
+/// Blocking disk work, by priority.
 pub enum Work {
-    /// The log writer, which everything waits for. It ends with the log.
+    /// The log writer, on which all writes wait. It runs until the log is closed.
     Log(BoxFuture<'static, ()>),
     /// Work whose result a caller waits for.
     Waited(Box<dyn FnOnce() + Send>),

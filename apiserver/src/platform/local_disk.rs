@@ -1,4 +1,4 @@
-//! The disk of this machine.
+//! The [`Disk`] implementation for the local file system.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -11,13 +11,13 @@ use tokio::runtime::Handle;
 
 use super::disk::{Disk, Note, Output, Work};
 
-/// The lowest `nice` priority: such a thread runs in the time that others leave.
+/// The lowest `nice` priority, so that the thread only uses idle CPU time.
 const LOWEST_PRIORITY: i32 = 19;
 
 /// Only the owner may read and write.
 const OWNER_ONLY: u32 = 0o600;
 
-/// The file systems of this machine.
+/// The local file system.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct LocalDisk;
 
@@ -55,7 +55,7 @@ impl Disk for LocalDisk {
         if let Some(parent) = path.parent().filter(|_| !path.exists()) {
             self.create_folder(parent)?;
             match fs::create_dir(path) {
-                // Another process created it first; the folder's lock decides between the two.
+                // Another process created the directory first. The directory lock decides which process may use it.
                 Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
                 made => made?,
             }
@@ -86,7 +86,7 @@ impl Disk for LocalDisk {
     }
 
     fn create(&self, path: &Path) -> io::Result<Box<dyn Output>> {
-        // Logs and snapshots have secrets in them.
+        // Logs and snapshots contain Secrets.
         let file = OpenOptions::new().write(true).create_new(true).mode(OWNER_ONLY).open(path)?;
         Ok(Box::new(LocalFile(file)))
     }
@@ -121,7 +121,7 @@ impl Disk for LocalDisk {
     }
 
     fn lock(&self, folder: &Path) -> io::Result<Option<Box<dyn Send + Sync>>> {
-        // A lock is never a link to elsewhere, nor a pipe that waits for a reader.
+        // Do not follow a symlink, and do not block on a FIFO.
         let flags = i32::try_from((OFlags::NOFOLLOW | OFlags::NONBLOCK).bits()).map_err(io::Error::other)?;
         let lock = folder.join("lock");
         let file = OpenOptions::new()

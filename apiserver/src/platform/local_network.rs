@@ -1,4 +1,4 @@
-//! The network of this machine: TCP, and TLS over it.
+//! The [`Network`] implementation for TLS over TCP.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! A network: connections to other members and to kubelets.
+//! The network interface: connections to other members and to kubelets.
 
 use std::io;
 
@@ -16,6 +16,6 @@ pub trait Network: Send + Sync + 'static {
     fn gateway(&self) -> Gateway {
         Gateway::default()
     }
-    /// Connects to an address (`127.0.0.1:6443`) and disconnects, to check whether anyone listens there.
+    /// Connects to an address (`127.0.0.1:6443`) and disconnects, to check whether a process is listening.
     fn probe(&self, address: String) -> BoxFuture<'static, io::Result<()>>;
 }

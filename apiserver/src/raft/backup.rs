@@ -31,19 +31,19 @@ const ASK_AGAIN: Duration = Duration::from_millis(100);
 impl Member {
     /// Streams a snapshot that contains everything acknowledged before the call.
     pub async fn backup(&self, deadline: Instant) -> Result<BoxStream<'static, io::Result<Bytes>>, ProposeError> {
-        // Without a quorum, waiting as long as for a large snapshot is pointless.
+        // Use a shorter timeout here: the full deadline is meant for writing a large snapshot.
         self.read_barrier(deadline.min(later(Instant::now(), QUORUM_PATIENCE))).await?;
         let wanted = self.status().applied_index;
         let stopped = |error: String| ProposeError::Stopped(error);
         let raft = self.raft();
         let mut metrics = raft.metrics();
-        // A snapshot in progress may be too old, and openraft starts no other one meanwhile. So ask again.
+        // A snapshot in progress may be too old, and openraft does not start another one meanwhile, so keep triggering.
         let mut ask = tokio::time::interval(ASK_AGAIN);
         loop {
             let have = metrics.borrow_watched().snapshot.map_or(0, |log_id| log_id.index);
             if have >= wanted
                 && let Some(newest) = raft.get_snapshot().await.map_err(|error| stopped(error.to_string()))?
-                // A newer snapshot may have just replaced this file: then the next round finds that one.
+                // A newer snapshot may have just replaced this file. The next iteration finds the newer one.
                 && let Ok(chunks) = snapshot::chunks(self.disk().clone(), &newest.snapshot)
             {
                 return Ok(chunks);
@@ -59,7 +59,7 @@ impl Member {
     }
 }
 
-/// Reads a whole snapshot file. Damage is an error that names the file.
+/// Reads a snapshot file and summarizes it. If the file is corrupt, the error names it.
 pub fn summary(path: &Path) -> anyhow::Result<SnapshotSummary> {
     let contents = snapshot::read(&LocalDisk, path)?;
     let membership = contents.meta.last_membership.membership();
@@ -72,15 +72,15 @@ pub fn summary(path: &Path) -> anyhow::Result<SnapshotSummary> {
     })
 }
 
-/// Writes a snapshot of a state that no group has, and summarizes it.
+/// Writes a snapshot of `state` without Raft metadata, and summarizes it.
 pub fn save(state: State, path: &Path) -> anyhow::Result<SnapshotSummary> {
     let contents = snapshot::Contents { state, ..snapshot::Contents::default() };
     snapshot::write(&LocalDisk, path, &contents).context("writing the snapshot")?;
     summary(path)
 }
 
-/// Restores a snapshot into the empty folder of a member, as the start of a new group. Every member of that group must
-/// start from the same snapshot.
+/// Restores a snapshot into a member's empty data directory, as the initial state of a new group. Every member of that
+/// group must start from the same snapshot.
 pub fn restore(file: &Path, folder: &DataFolder, founders: &BTreeMap<u64, String>) -> anyhow::Result<SnapshotSummary> {
     let contents = snapshot::read(&LocalDisk, file)?;
     contents.check().with_context(|| file.display().to_string())?;
@@ -89,14 +89,14 @@ pub fn restore(file: &Path, folder: &DataFolder, founders: &BTreeMap<u64, String
     let index = contents.meta.last_log_id.map_or(0, |log_id| log_id.index);
     let meta = first_meta(index, founders)?;
     let temporary = snapshots.temporary();
-    // Nobody watches the new group yet.
+    // The new group has no watchers yet, so it needs no change history.
     let contents = snapshot::Contents { meta, changes: Vec::new(), ..contents };
     snapshot::write(&LocalDisk, &temporary, &contents).context("writing the snapshot")?;
-    let kept = snapshots.keep(&temporary, index).context("keeping the snapshot")?;
+    let kept = snapshots.keep(&temporary, index).context("committing the snapshot")?;
     summary(&kept.path)
 }
 
-/// Terms start over: for the new group, everything in the file is older than its first election.
+/// Returns the snapshot metadata for a new group. The term restarts at 0, so the snapshot precedes the first election.
 fn first_meta(index: u64, founders: &BTreeMap<u64, String>) -> anyhow::Result<SnapshotMeta> {
     let log_id = LogId::new(LeaderId { term: 0, node_id: 0 }, index);
     let voters: BTreeSet<u64> = founders.keys().copied().collect();

@@ -1,5 +1,5 @@
-//! Checks the messages of other members before openraft sees them. A message that no correct member sends could end
-//! every member that believes it: openraft counts with the numbers in it and applies the entries in it.
+//! Validates messages from other members before openraft sees them. openraft does arithmetic on the numbers in a
+//! message and applies its entries, so an invalid message could crash every member that accepts it.
 
 use openraft::raft::{AppendEntriesRequest, TransferLeaderRequest, VoteRequest};
 use prost::Message;
@@ -9,10 +9,10 @@ use super::types::{Command, Entry, LogId, Payload, TypeConfig, Vote};
 use crate::keys;
 use crate::store::Transaction;
 
-/// Largest term and index of a message. No group comes near, and openraft can count on from here.
+/// The maximum term or index in a message. No real group comes close, and openraft cannot overflow from here.
 const LARGEST: u64 = 1 << 48;
 
-/// The error in a message.
+/// A description of why a message is invalid.
 pub type Problem = String;
 
 fn vote(vote: &Vote) -> Result<(), Problem> {
@@ -33,17 +33,17 @@ fn ensure(holds: bool, problem: &str) -> Result<(), Problem> {
     if holds { Ok(()) } else { Err(problem.to_owned()) }
 }
 
-/// Checks an append: it comes from a leader, and its entries follow one another and can be applied.
+/// Checks that an append comes from a leader, and that its entries are consecutive and can be applied.
 pub fn append(request: &AppendEntriesRequest<TypeConfig>) -> Result<(), Problem> {
     vote(&request.vote)?;
-    ensure(request.vote.committed, "the sender of an append is no leader")?;
+    ensure(request.vote.committed, "the sender of an append is not a leader")?;
     request.leader_commit.iter().try_for_each(log_id)?;
     request.prev_log_id.iter().try_for_each(log_id)?;
     let mut previous = request.prev_log_id;
     for Entry { log_id: id, payload } in &request.entries {
         log_id(id)?;
         let next = previous.map_or(0, |previous| previous.index.saturating_add(1));
-        ensure(id.index == next, "the entries of an append leave a gap")?;
+        ensure(id.index == next, "the entries of an append are not consecutive")?;
         let term = id.leader_id.term;
         let earlier = previous.map_or(0, |previous| previous.leader_id.term);
         ensure((earlier..=request.vote.leader_id.term).contains(&term), "the terms of an append are out of order")?;
@@ -65,37 +65,37 @@ fn command(command: &Command) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Checks a request for a vote.
+/// Checks a vote request.
 pub fn vote_request(request: &VoteRequest<TypeConfig>) -> Result<(), Problem> {
     vote(&request.vote)?;
-    ensure(!request.vote.committed, "a leader does not ask for votes")?;
+    ensure(!request.vote.committed, "a vote request must not carry a committed vote")?;
     request.last_log_id.iter().try_for_each(log_id)?;
     let last = request.last_log_id.map_or(0, |id| id.leader_id.term);
-    ensure(last <= request.vote.leader_id.term, "the candidate's log is of a later term than its vote")
+    ensure(last <= request.vote.leader_id.term, "the candidate's log has a later term than its vote")
 }
 
 /// Checks the vote and the last entry that come with a snapshot.
 pub fn snapshot(by: &Vote, last: Option<&LogId>) -> Result<(), Problem> {
     vote(by)?;
-    ensure(by.committed, "the sender of a snapshot is no leader")?;
+    ensure(by.committed, "the sender of a snapshot is not a leader")?;
     last.into_iter().try_for_each(log_id)?;
     ensure(
         last.is_none_or(|id| id.leader_id.term <= by.leader_id.term),
-        "the snapshot is of a later term than its vote",
+        "the snapshot has a later term than its vote",
     )
 }
 
-/// Checks a request to take over leadership.
+/// Checks a leadership transfer request.
 pub fn transfer(request: &TransferLeaderRequest<TypeConfig>) -> Result<(), Problem> {
     vote(request.from_leader())?;
     request.last_log_id().into_iter().try_for_each(log_id)
 }
 
-/// Checks that readers can read what a transaction writes.
+/// Checks that every key and value that a transaction writes is valid.
 pub fn transaction(transaction: &Transaction) -> Result<(), Problem> {
     for write in &transaction.writes {
         let value = write.value.as_deref();
-        keys::check(&write.key, value).map_err(|problem| format!("the write to {:?}: {problem}", write.key))?;
+        keys::check(&write.key, value).map_err(|problem| format!("invalid write to {:?}: {problem}", write.key))?;
     }
     Ok(())
 }

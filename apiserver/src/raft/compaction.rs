@@ -1,5 +1,5 @@
-//! Decides when a snapshot is due: when the log since the last one is as long as what the next one has to write.
-//! Counting bytes avoids rewriting a large state for a small log, and keeping a long log in memory for a small state.
+//! Decides when a snapshot is due: when the log written since the last snapshot is as large as that snapshot. Counting
+//! bytes avoids rewriting a large state for a short log, and keeping a long log in memory for a small state.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -21,13 +21,14 @@ pub struct Compaction {
 }
 
 impl Compaction {
-    /// Starts the count of member `id`, whose newest snapshot has this size. Below `least` bytes of log, none is due.
+    /// Creates the tracker for member `id`, whose newest snapshot has `snapshot_bytes`. No snapshot is due below
+    /// `min_bytes` of log.
     pub fn new(id: u64, snapshot_bytes: u64, least: u64) -> Self {
         let (applied, due) = (AtomicU64::new(0), Notify::new());
         Self { least, stagger: id % STAGGERS, applied, snapshot: AtomicU64::new(snapshot_bytes), due }
     }
 
-    /// Counts an applied entry whose command has this length.
+    /// Counts an applied entry whose command has `command_bytes`.
     pub fn applied(&self, command: usize) {
         let bytes = ENTRY_BYTES.saturating_add(command as u64);
         let applied = self.applied.fetch_add(bytes, Ordering::Relaxed).saturating_add(bytes);
@@ -48,7 +49,7 @@ impl Compaction {
     }
 }
 
-/// Number of different waits.
+/// The number of distinct stagger values.
 const STAGGERS: u64 = 3;
 
 fn due_at(least: u64, snapshot: u64, stagger: u64) -> u64 {

@@ -22,13 +22,13 @@ pub struct Config {
     pub id: u64,
     /// Holds the log and the snapshots.
     pub folder: DataFolder,
-    /// Addresses of the founding members of a new group, by Raft ID; empty if the group exists.
+    /// Addresses of the initial members of a new group, by Raft ID; empty if the group exists.
     pub founders: BTreeMap<u64, String>,
     /// Connections to the other members.
     pub network: Arc<dyn Network>,
-    /// Port to use instead of the other members' own, to reach them through a link.
+    /// Overrides the other members' ports, so that traffic to them passes through a link.
     pub link_port: Option<u16>,
-    /// Interval at which the leader repeats a heartbeat that has no answer (`pace`).
+    /// Interval at which the leader repeats an unacknowledged heartbeat (see `ticker`).
     pub heartbeat: Duration,
     /// Minimum and maximum election timeout; each timeout is a random time between the two.
     pub election: (Duration, Duration),
@@ -46,7 +46,7 @@ impl Config {
             election_timeout_min: millis(self.election.0),
             election_timeout_max: millis(self.election.1),
             max_payload_entries: MAX_APPEND_ENTRIES,
-            // `compaction` decides, by bytes.
+            // The `compaction` module triggers snapshots, based on bytes.
             snapshot_policy: SnapshotPolicy::Never,
             max_in_snapshot_log_to_keep: self.log.kept_entries,
             purge_batch_size: 256,
@@ -56,8 +56,8 @@ impl Config {
             api_channel_size: Some(QUEUE),
             notification_channel_size: Some(QUEUE),
             enable_pre_vote: Some(true),
-            // A restarted leader does not know what it had committed. As leader, it would serve reads from before its
-            // crash (found by the soak test). It must be elected again.
+            // A restarted leader does not know what it had committed, and could serve stale reads. It must be elected
+            // again.
             enable_leader_restore: Some(false),
             ..openraft::Config::default()
         };

@@ -1,5 +1,5 @@
-//! The decoders of messages, logs and snapshots as functions of bytes: tests feed them hostile input. The members call the
-//! same code in [`super::service`], [`super::log`] and [`super::snapshot`].
+//! Fuzzing entry points for Raft messages, logs and snapshots. They run the same code as [`super::service`],
+//! [`super::log`] and [`super::snapshot`].
 
 use std::io;
 use std::path::PathBuf;
@@ -20,7 +20,7 @@ fn refused(problem: impl ToString) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, problem.to_string())
 }
 
-/// Reads an append. A command that passes the checks can be applied.
+/// Decodes an append, and asserts that every command that passes validation can be applied.
 pub fn append(bytes: &[u8]) -> io::Result<()> {
     let request = wire::append_from(proto::AppendRequest::decode(bytes)?)?;
     check::append(&request).map_err(refused)?;
@@ -37,7 +37,7 @@ pub fn append(bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads a proposal that another member passes on.
+/// Decodes a proposal forwarded by another member.
 pub fn proposal(bytes: &[u8]) -> io::Result<()> {
     for transaction in proto::ProposeRequest::decode(bytes)?.transactions {
         let transaction = codec::from_proto(transaction)?;
@@ -47,7 +47,7 @@ pub fn proposal(bytes: &[u8]) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads the other requests and the replies.
+/// Decodes all other requests and replies.
 pub fn message(bytes: &[u8]) -> io::Result<()> {
     if let Ok(request) = proto::VoteRequest::decode(bytes) {
         drop(wire::vote_request_from(request).and_then(|request| check::vote_request(&request).map_err(refused)));
@@ -61,7 +61,7 @@ pub fn message(bytes: &[u8]) -> io::Result<()> {
     wire::vote_reply_from(proto::VoteReply::decode(bytes)?).map(drop)
 }
 
-/// Reads a log of one segment and returns the number of its entries, which follow one another.
+/// Recovers a log of one segment, asserts that its entries are consecutive, and returns their number.
 pub fn log(segment: &[u8]) -> io::Result<u64> {
     let segment = Ok((PathBuf::from("0.log"), Bytes::copy_from_slice(segment)));
     let (recovered, _) = read_segments([segment].into_iter(), MEMBER, usize::MAX)?;
@@ -70,7 +70,7 @@ pub fn log(segment: &[u8]) -> io::Result<u64> {
     for found in recovered.window.find(0..u64::MAX, usize::MAX) {
         assert!(
             matches!(&found, Found::Here(entry) if entry.log_id.index == next),
-            "{found:?} is in the place of {next}"
+            "{found:?} is at index {next}"
         );
         next = next.saturating_add(1);
     }

@@ -1,4 +1,4 @@
-//! The data folder of a member: locked against a second process, marked with its format version and its owner.
+//! A member's data directory. It is locked against other processes, and records its format version and member ID.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,22 +10,22 @@ use serde::{Deserialize, Serialize};
 use super::log::{Begun, LogFolder};
 use crate::platform::{Disk, read_all};
 
-/// Version 1 had no mark of the log, and no member ID in its segments. It is still read.
+/// Version 1 has no durability mark for the log and no member ID in its segments. It can still be read.
 const FORMAT_VERSION: u32 = 2;
 const MARK: &str = "member.json";
 
-/// Written to the folder when it is created, and once the log has begun.
+/// The contents of `member.json`. Written when the directory is created, and again once the log is initialized.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Mark {
     format_version: u32,
     member_id: u64,
-    /// Whether there has been a log, without which the member may not start again.
+    /// Whether a log has been created. If so, the member must not start without it.
     #[serde(default)]
     log_begun: bool,
 }
 
-/// A member's folder. It stays locked until this is dropped.
+/// A member's data directory. It stays locked until this is dropped.
 pub struct DataFolder {
     disk: Arc<dyn Disk>,
     path: PathBuf,
@@ -33,18 +33,18 @@ pub struct DataFolder {
     _lock: Box<dyn Send + Sync>,
 }
 
-/// Whether the folder may be new.
+/// Whether the data directory may be empty.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Origin {
     /// The member starts for the first time.
     New,
-    /// The member has run before: an empty folder means that its data is lost.
+    /// The member has run before, so an empty directory means that its data is lost.
     Existing,
 }
 
 impl DataFolder {
-    /// Opens the folder of a member. A member that lost its data must not come back under its old ID: it could vote
-    /// twice in one term.
+    /// Opens a member's data directory. A member that lost its data must not rejoin under its old ID, because it could
+    /// vote twice in one term.
     pub fn open(disk: Arc<dyn Disk>, path: &Path, member_id: u64, origin: Origin) -> anyhow::Result<Self> {
         disk.create_folder(path).with_context(|| format!("creating {}", path.display()))?;
         let lock = disk.lock(path).with_context(|| format!("locking {}", path.display()))?;
@@ -56,7 +56,7 @@ impl DataFolder {
                 ensure!(
                     origin == Origin::New,
                     "{} holds no data, but member {member_id} has already been part of its group: a member must not \
-                     come back empty under its old ID; restore the folder, or add a new member in its place",
+                     come back empty under its old ID; restore the directory, or replace the member with a new one",
                     path.display()
                 );
                 for folder in [Self::log_of(path), Self::snapshots_of(path)] {
@@ -64,8 +64,7 @@ impl DataFolder {
                     let found = disk.files(&folder).with_context(|| format!("reading {}", folder.display()))?;
                     ensure!(
                         found.is_empty(),
-                        "{} holds data, but {} is gone, which says whose it is; restore that file, or start with an \
-                         empty folder as a new member",
+                        "{} holds data, but {} is missing, so its owner is unknown; restore that file, or start as a new member with an empty directory",
                         folder.display(),
                         mark_path.display()
                     );
@@ -79,7 +78,7 @@ impl DataFolder {
         Ok(Self { disk, path: path.to_owned(), mark, _lock: lock })
     }
 
-    /// Records that the log is there from now on.
+    /// Records that the log exists, so that a missing log is detected on later starts.
     pub fn log_has_begun(&mut self) -> anyhow::Result<()> {
         if self.mark.log_begun {
             return Ok(());
@@ -88,19 +87,19 @@ impl DataFolder {
         write_mark(self.disk.as_ref(), &self.path, &self.mark)
     }
 
-    /// Returns the disk that holds the folder.
+    /// Returns the disk that holds the directory.
     #[must_use]
     pub fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
     }
 
-    /// Returns the path of the folder.
+    /// Returns the path of the directory.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Returns the place of the Raft log.
+    /// Returns the location of the Raft log.
     #[must_use]
     pub fn log(&self) -> LogFolder {
         LogFolder {
@@ -112,7 +111,7 @@ impl DataFolder {
         }
     }
 
-    /// Returns the path of the Raft log in a data folder.
+    /// Returns the path of the Raft log in a data directory.
     #[must_use]
     pub fn log_of(path: &Path) -> PathBuf {
         path.join("log")
@@ -142,16 +141,16 @@ fn read(path: &Path, bytes: &[u8], member_id: u64) -> anyhow::Result<Mark> {
     Ok(Mark { format_version: FORMAT_VERSION, ..mark })
 }
 
-/// Writes the mark to a temporary file and renames it, so that a crash leaves a complete mark or none.
+/// Writes the metadata to a temporary file and renames it, so that a crash never leaves a partial file.
 fn write_mark(disk: &dyn Disk, folder: &Path, mark: &Mark) -> anyhow::Result<()> {
     let aside = folder.join("member.json.tmp");
     if disk.size(&aside).is_ok() {
         disk.remove(&aside).with_context(|| format!("removing {}", aside.display()))?;
     }
     let mut file = disk.create(&aside).with_context(|| format!("creating {}", aside.display()))?;
-    file.write_all(&serde_json::to_vec(mark)?).and_then(|()| file.sync()).context("writing the mark")?;
-    disk.rename(&aside, &folder.join(MARK)).context("renaming the mark")?;
-    disk.sync_folder(folder).context("syncing the data folder")
+    file.write_all(&serde_json::to_vec(mark)?).and_then(|()| file.sync()).context("writing member.json")?;
+    disk.rename(&aside, &folder.join(MARK)).context("renaming member.json.tmp")?;
+    disk.sync_folder(folder).context("syncing the data directory")
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Passes calls on to the leader, if that is another member.
+//! Forwards proposals and read index requests to the leader, when this member is a follower.
 
 use openraft::async_runtime::watch::WatchReceiver;
 use prost::Message;
@@ -32,7 +32,7 @@ impl Member {
         Ok(self.while_led_by(address, deadline, client.read_index(proto::ReadIndexRequest {})).await?.index)
     }
 
-    /// Waits for a leader's answer, but only while that member leads.
+    /// Waits for the leader's response. Fails early if that member loses leadership.
     async fn while_led_by<T>(
         &self,
         address: &str,
@@ -47,7 +47,7 @@ impl Member {
             reply = tokio::time::timeout_at(deadline, call) => match reply {
                 Ok(Ok(reply)) => Ok(reply.into_inner()),
                 Ok(Err(status)) => Err(ProposeError::Unavailable(status.message().to_owned())),
-                Err(_) => Err(ProposeError::Unavailable("the leader did not answer in time".to_owned())),
+                Err(_) => Err(ProposeError::Unavailable("the leader did not respond in time".to_owned())),
             },
             () = deposed => Err(ProposeError::Unavailable("the leader changed".to_owned())),
         }

@@ -1,4 +1,4 @@
-//! openraft's state machine: applies committed entries to the store and shows the result to readers.
+//! openraft's state machine: applies committed entries to the store and publishes the result to readers.
 
 use std::io;
 use std::path::PathBuf;
@@ -22,7 +22,7 @@ use crate::store::{Change, State, View};
 
 type FileSnapshot = openraft::alias::SnapshotOf<TypeConfig, PathBuf>;
 
-/// The state, and how far it is applied.
+/// The store's state and the last applied entry.
 pub struct StateMachine {
     state: State,
     applied: Option<LogId>,
@@ -32,7 +32,7 @@ pub struct StateMachine {
     newest: Newest,
     timer: Timer,
     compaction: Arc<Compaction>,
-    /// Length of the last changes that a snapshot contains.
+    /// The size of the change history that a snapshot contains.
     history_bytes: usize,
 }
 
@@ -48,7 +48,7 @@ fn set_newest(newest: &Newest, meta: SnapshotMeta, path: PathBuf) {
 }
 
 impl StateMachine {
-    /// Opens the state of member `id` from its newest snapshot, or empty. Records how long entries take to apply.
+    /// Opens the state of member `id` from its newest snapshot, or starts empty. `timer` records apply durations.
     pub fn open(id: u64, folder: SnapshotFolder, limits: LogLimits, timer: Timer) -> io::Result<Self> {
         let (path, Contents { meta, state, requests, changes }) = match folder.newest()? {
             None => (None, Contents::default()),
@@ -94,10 +94,10 @@ impl StateMachine {
     }
 }
 
-/// Maximum length of the commands that are applied before readers see the result.
+/// The maximum size of the commands that are applied before the result is published.
 const STEP_BYTES: usize = 4 << 20;
 
-/// Applied entries that readers do not see yet.
+/// Entries that are applied but not yet published.
 #[derive(Default)]
 struct Step {
     bytes: usize,
@@ -107,7 +107,7 @@ struct Step {
 }
 
 impl StateMachine {
-    /// Shows the state to readers before anyone is notified, so that writers can read their own writes.
+    /// Publishes the state before replying to writers, so that writers can read their own writes.
     fn publish(&self, step: Step) {
         let publish = || self.view.publish(self.state.clone(), step.changes, index_of(self.applied.as_ref()));
         step.traced.end_with(publish);
@@ -214,7 +214,8 @@ impl RaftSnapshotBuilder<TypeConfig> for Builder {
 
     async fn build_snapshot(&mut self) -> io::Result<FileSnapshot> {
         let (meta, folder) = (self.contents.meta.clone(), self.folder.clone());
-        // Also dropped on that thread: it then holds the last references to much of the state, which are slow to free.
+        // Drop the contents on the background thread too: they may hold the last references to much of the state, which
+        // is slow to free.
         let contents = std::mem::take(&mut self.contents);
         let disk = self.folder.disk();
         let kept = waited(disk.as_ref(), Work::Background, move || {

@@ -1,5 +1,5 @@
-//! One member of the group. It gives the rest of the apiserver the index up to which a read must wait, the member's status
-//! and, in `propose`, writes that are on a quorum's disks. Any member accepts calls and forwards them to its leader.
+//! One member of the Raft group. It provides the rest of the apiserver with read barriers, status and, in `propose`,
+//! writes that are durable on a quorum. Any member accepts calls and forwards them to the leader.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -37,12 +37,12 @@ const LEADER_PATIENCE: Duration = Duration::from_millis(20);
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum ProposeError {
     /// This member is not the leader. The given member may be.
-    #[error("this member does not lead")]
+    #[error("this member is not the leader")]
     NotLeader(Option<u64>),
     /// Too many bytes of other writes are in flight. This write did not happen.
     #[error("too many bytes of writes are in flight")]
     Overloaded,
-    /// No leader, no quorum, or no answer in time. The write may have happened; its request ID shows whether it did.
+    /// No leader, no quorum, or no response in time. The write may have happened; its request ID shows whether it did.
     #[error("{0}")]
     Unavailable(String),
     /// The change would leave a group that cannot commit.
@@ -85,7 +85,7 @@ struct Inner {
     proposals: Proposals,
     reads: Reads,
     metrics: Arc<Metrics>,
-    /// Stays locked as long as this lives.
+    /// Keeps the data directory locked.
     folder: DataFolder,
 }
 
@@ -110,7 +110,7 @@ impl Member {
         let raft = Raft::new(config.id, openraft, links, log.clone(), machine).await.context("starting raft")?;
         let founders: BTreeMap<u64, BasicNode> =
             config.founders.into_iter().map(|(id, address)| (id, BasicNode { addr: address })).collect();
-        if !founders.is_empty() && !raft.is_initialized().await.context("asking raft")? {
+        if !founders.is_empty() && !raft.is_initialized().await.context("checking whether raft is initialized")? {
             let is_first = founders.keys().next() == Some(&config.id);
             let patience = if is_first { Duration::ZERO } else { config.election.1 };
             tokio::spawn(tasks::found(raft.clone(), founders, patience));
@@ -188,13 +188,13 @@ impl Member {
             leader: metrics.current_leader,
             term: metrics.vote.leader_id.term,
             last_log_index: last_log_index.unwrap_or(0),
-            // Readers see this state; openraft's own index lags behind it.
+            // Use the index that readers see; openraft's own index lags behind it.
             applied_index: *self.inner.view.watch_applied().borrow(),
             voters: voters.collect(),
         }
     }
 
-    /// Whether this member leads, as far as it knows.
+    /// Returns whether this member believes that it is the leader.
     #[must_use]
     pub fn leads(&self) -> bool {
         let leadership = self.inner.raft.server_metrics();
@@ -202,13 +202,13 @@ impl Member {
         known.current_leader == Some(known.id)
     }
 
-    /// Returns a wait that ends when the leader or the members are others than at the time of this call.
+    /// Returns a future that resolves when the leader or the membership changes after this call.
     pub fn regrouped(&self) -> impl Future<Output = ()> + use<> {
         let mut leadership = self.inner.raft.server_metrics();
         drop(leadership.borrow_and_update());
         async move {
             if leadership.changed().await.is_err() {
-                // Raft has stopped, and the process ends for that reason.
+                // Raft has stopped, which makes the process exit.
                 std::future::pending::<()>().await;
             }
         }
@@ -233,7 +233,8 @@ impl Member {
 
     /// Waits until raft stops by itself, for example after a disk error, and returns the reason.
     pub async fn stopped(&self) -> String {
-        // The metrics would wake this with each write. Both end with raft.
+        // Wait on the leadership channel first, because the full metrics change on every write. Both close when Raft
+        // stops.
         let mut leadership = self.inner.raft.server_metrics();
         while leadership.changed().await.is_ok() {}
         let mut metrics = self.inner.raft.metrics();
@@ -247,7 +248,7 @@ impl Member {
         }
     }
 
-    /// Hands over leadership, if this member has it, and stops.
+    /// Transfers leadership, if this member is the leader, and stops.
     pub async fn stop(&self) {
         self.hand_on().await;
         if let Err(error) = self.inner.raft.shutdown().await {
@@ -265,7 +266,7 @@ pub(super) async fn wait_for_news(leadership: &mut Leadership, deadline: Instant
     }
 }
 
-/// Returns the total size of a folder's files. A file may be removed meanwhile.
+/// Returns the total size of the files in a directory. Ignores files that are removed concurrently.
 fn size_of(disk: &Arc<dyn Disk>, folder: &Path) -> std::io::Result<u64> {
     Ok(disk.files(folder)?.iter().filter_map(|file| disk.size(file).ok()).sum())
 }

@@ -14,16 +14,16 @@ use super::types::TypeConfig;
 
 /// How long a stopping leader waits for its successor.
 const HAND_ON: Duration = Duration::from_millis(500);
-/// A member counts as silent if it has not answered a heartbeat for this long.
+/// A member counts as unresponsive if it has not acknowledged a heartbeat for this long.
 const HEARD: Duration = Duration::from_secs(1);
 
 type Changed<T> = Result<T, RaftError<TypeConfig, ClientWriteError<TypeConfig>>>;
 
 impl Member {
-    /// Makes a running member a voter. The member learns first and votes once it has caught up. The call waits for
-    /// that, without a time limit. Does nothing if the member is already a voter. This member must be the leader.
+    /// Adds a running member as a learner, and promotes it to voter once it has caught up. Waits for that without a
+    /// timeout. Does nothing if the member is already a voter. This member must be the leader.
     pub async fn add_voter(&self, id: u64, address: String) -> Result<(), ProposeError> {
-        // Only a leader can tell, and it now knows of every earlier change.
+        // Confirm leadership. This also ensures that all earlier membership changes are known.
         self.read_index_here().await?;
         if self.group().is_settled_voter(id) {
             return Ok(());
@@ -33,8 +33,9 @@ impl Member {
         changed(self.raft().change_membership(ChangeMembers::AddVoterIds(BTreeSet::from([id])), true).await)
     }
 
-    /// Waits until a learner has everything that is in the log now. openraft's own wait accepts a learner that lags by
-    /// a few thousand entries, and so one that has never answered: its vote would block a group of one.
+    /// Waits until a learner has every entry that is in the log now. openraft's own wait tolerates a lag of a few
+    /// thousand entries, so it accepts a learner that has never responded. Promoting that learner would block a group
+    /// of one.
     async fn caught_up(&self, id: u64) -> Result<(), ProposeError> {
         let wanted = self.status().last_log_index;
         let mut metrics = self.raft().metrics();
@@ -52,9 +53,9 @@ impl Member {
         }
     }
 
-    /// Removes a member. Does nothing if the ID is unknown. This member must be the leader; if it removes itself, it
-    /// hands over leadership and returns `NotLeader`. Refuses if too few of the remaining voters respond: the group
-    /// could then not commit anything, not even undo the change (etcd: strict reconfiguration check).
+    /// Removes a member. Does nothing if the ID is unknown. This member must be the leader; to remove itself, it
+    /// transfers leadership and returns `NotLeader`. Fails if too few of the remaining voters respond, because the
+    /// group could then commit nothing, not even undo the change (etcd: strict reconfiguration check).
     pub async fn remove_member(&self, id: u64) -> Result<(), ProposeError> {
         self.read_index_here().await?;
         let group = self.group();
@@ -80,7 +81,7 @@ impl Member {
         changed(self.raft().change_membership(change, false).await)
     }
 
-    /// Returns the other voter with the longest log, because a dead one falls behind.
+    /// Returns the other voter with the longest log, which is the most likely to be alive.
     fn successor(&self, status: &MemberStatus) -> Option<u64> {
         let metrics = self.raft().metrics();
         let metrics = metrics.borrow_watched();
@@ -89,7 +90,7 @@ impl Member {
         others.max_by_key(|(_, matched)| **matched).map(|(id, _)| *id)
     }
 
-    /// Hands over leadership to another member, if this member has it.
+    /// Transfers leadership to another member, if this member is the leader.
     pub(super) async fn hand_on(&self) {
         let status = self.status();
         if status.leader == Some(status.id)
@@ -97,7 +98,7 @@ impl Member {
             && self.raft().trigger().transfer_leader(successor).await.is_ok()
         {
             let wait = self.raft().wait(Some(HAND_ON));
-            if wait.metrics(|metrics| metrics.current_leader != Some(status.id), "handed on").await.is_err() {
+            if wait.metrics(|metrics| metrics.current_leader != Some(status.id), "leadership transferred").await.is_err() {
                 tracing::warn!("no other member took over in time");
             }
         }
@@ -126,7 +127,7 @@ struct Group {
     nodes: BTreeSet<u64>,
     /// Whether a membership change is in progress.
     is_joint: bool,
-    /// Members that answered recently, including the leader.
+    /// Members that responded recently, including the leader.
     heard: BTreeSet<u64>,
 }
 

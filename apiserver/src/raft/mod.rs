@@ -1,10 +1,10 @@
 //! Replication. No other module uses openraft.
 //!
-//! From the bottom up: `types` and `codec` define entries, `log` keeps entries on disk, `snapshot` stores whole states,
-//! `machine` applies entries to the store, and `compaction` decides when a snapshot is due. `network` and `service` are
-//! the two ends of a link between members, `pipe` is the stream on it, and `takeover` replaces a leader whose stream
-//! breaks. `member` is what the rest of the apiserver uses; `propose` is the way of its writes, `in_flight` bounds them,
-//! and `reads` is what a read waits for.
+//! From the bottom up: `types` and `codec` define entries, `log` stores entries on disk, `snapshot` stores whole
+//! states, `machine` applies entries to the store, and `compaction` decides when a snapshot is due. `network` and
+//! `service` are the client and server for messages between members, `pipe` is the append stream between them, and
+//! `takeover` replaces a leader whose stream breaks. `member` is the interface for the rest of the apiserver: `propose`
+//! handles its writes, `in_flight` limits their size, and `reads` provides the barrier for linearizable reads.
 
 mod backup;
 mod check;

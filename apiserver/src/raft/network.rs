@@ -1,4 +1,4 @@
-//! The sending end of a link: openraft's requests to one other member, over gRPC.
+//! The client side of Raft: sends openraft's requests to another member over gRPC.
 
 use std::future::Future;
 use std::io;
@@ -81,7 +81,7 @@ impl Link {
     }
 }
 
-/// A transport status means that the member is unreachable; any other status means that it refused the request.
+/// A transport status means that the member is unreachable. Any other status means that it rejected the request.
 pub(super) fn from_status(status: tonic::Status) -> RpcError {
     match status.code() {
         tonic::Code::Unavailable | tonic::Code::Unknown | tonic::Code::Cancelled => unreachable(status),
@@ -92,7 +92,7 @@ pub(super) fn from_status(status: tonic::Status) -> RpcError {
 async fn within<T>(limit: Duration, call: impl Future<Output = Result<T, tonic::Status>>) -> Result<T, RpcError> {
     match tokio::time::timeout(limit, call).await {
         Ok(result) => result.map_err(from_status),
-        Err(_) => Err(unreachable("no answer in time")),
+        Err(_) => Err(unreachable("request timed out")),
     }
 }
 
@@ -211,7 +211,7 @@ fn messages(
         head: Some(proto::SnapshotHead { vote: Some(wire::vote_to(&vote)) }),
         ..Default::default()
     };
-    // A read error ends the stream; the receiver then finds the file incomplete and refuses it.
+    // A read error ends the stream. The receiver then rejects the incomplete file.
     let body = chunks
         .take_while(|data| std::future::ready(data.is_ok()))
         .map(|data| proto::SnapshotChunk { head: None, data: data.unwrap_or_default() });

@@ -1,5 +1,6 @@
-//! Notices of commits: appends without entries, which tell a follower how far it may apply. Each costs as much as an entry
-//! does. While entries follow each other closely, the next one tells the same, so a notice waits a moment for it.
+//! Coalesces commit notices: appends without entries that only advance a follower's commit index. A notice costs as
+//! much as an entry. While entries arrive in quick succession, the next entry carries the same information, so a notice
+//! waits briefly for it.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,19 +12,20 @@ use tokio::time::{Instant, timeout};
 
 use super::types::TypeConfig;
 
-/// The longest that a notice waits, and the longest gap between entries that follow each other closely.
+/// The maximum delay of a notice, and the maximum gap between entries that counts as quick succession.
 const MOMENT: Duration = Duration::from_millis(4);
-/// How long after a follower's write no notice waits.
+/// How long notices are sent without delay after a follower has forwarded a write.
 const HASTE: Duration = Duration::from_millis(100);
 
 type Append = AppendEntriesRequest<TypeConfig>;
 
-/// When a follower last passed a write on. It answers its client only once it has the notice. Clones share it.
+/// The time when a follower last forwarded a write. The follower needs the commit notice before it can respond to its
+/// client. Clones share the same value.
 #[derive(Clone, Default)]
 pub struct Haste(Arc<Mutex<Option<Instant>>>);
 
 impl Haste {
-    /// Records that a follower passes a write on now.
+    /// Records that a follower has just forwarded a write.
     pub fn note(&self) {
         *self.0.lock() = Some(Instant::now());
     }
@@ -33,7 +35,7 @@ impl Haste {
     }
 }
 
-/// Leaves out the notices that the next append repeats in time.
+/// Drops each notice that is superseded by another append within [`COALESCE_WINDOW`].
 pub fn merged(appends: impl Stream<Item = Append> + Unpin, haste: Haste) -> impl Stream<Item = Append> {
     let merger = Merger { appends: appends.fuse(), haste, last_entries: None, is_busy: false };
     stream::unfold(merger, |mut merger| async move { Some((merger.next().await?, merger)) })
@@ -43,7 +45,7 @@ struct Merger<S> {
     appends: S,
     haste: Haste,
     last_entries: Option<Instant>,
-    /// Whether the last entries followed those before them closely.
+    /// Whether the last two appends with entries arrived in quick succession.
     is_busy: bool,
 }
 
@@ -68,7 +70,8 @@ mod tests {
     use super::*;
     use crate::raft::types::{Entry, LeaderId, LogId, Payload, Vote};
 
-    /// Returns what is sent of entries (`E`) and notices (`n`) that come at these gaps, on a stream that stays open.
+    /// Feeds entries (`E`) and notices (`n`), `gap` apart, into a stream that stays open, and returns those that are
+    /// sent.
     async fn sent(appends: &str, gap: Duration, haste: Haste) -> String {
         let entry = Entry { log_id: LogId::new(LeaderId { term: 1, node_id: 1 }, 1), payload: Payload::Blank };
         let appends = stream::iter(appends.chars()).then(async |sort| {

@@ -1,5 +1,5 @@
-//! Wakes Raft when something is due. Left to itself, openraft looks at its clock five times for each heartbeat, on every
-//! member. Here it does so only while an election may be near.
+//! Wakes Raft only when something is due. By default, openraft ticks five times per heartbeat interval on every member.
+//! Here it only ticks while an election may be near.
 
 use std::time::Duration;
 
@@ -10,41 +10,42 @@ use openraft::error::Fatal;
 
 use super::types::{Raft, TypeConfig};
 
-/// The longest silence of a follower before it gets a heartbeat, unless heartbeats are to be rarer.
+/// The longest that a follower goes without a heartbeat, unless the heartbeat interval is longer.
 const QUIET: Duration = Duration::from_millis(250);
 
-/// The times of a group.
+/// The timing parameters of a group.
 pub struct Pace {
-    /// Interval of the heartbeats to a follower that does not answer.
+    /// The heartbeat interval for a follower that does not respond.
     pub heartbeat: Duration,
-    /// The least and the most of an election timeout. Before it begins, a follower trusts its leader for the most.
+    /// The minimum and maximum election timeout. Before the timeout starts, a follower trusts its leader for the
+    /// maximum.
     pub election: (Duration, Duration),
 }
 
-/// The state of a member, as far as it decides what is due.
+/// The part of a member's state that determines what is due.
 #[derive(Debug, Clone, Copy)]
 enum Observed {
-    /// It leads. The follower that has been silent longest has been so for this time.
+    /// The member is the leader. Holds the longest time since any follower responded.
     Leading(Duration),
-    /// It follows a leader that has been silent for this time.
+    /// The member is a follower. Holds the time since the leader's last message.
     Following(Duration),
-    /// It knows no leader.
+    /// The member knows no leader.
     Leaderless,
 }
 
-/// The member does this until it looks at its state again.
+/// What the member does until it checks its state again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Due {
-    /// Nothing, for this time.
+    /// Sleep for this long.
     Nothing(Duration),
     /// Send a heartbeat.
     Heartbeat,
-    /// Let openraft watch its election timeout.
+    /// Enable ticks, so that openraft checks its election timeout.
     Ticks,
 }
 
 impl Pace {
-    /// Keeps a member's pace until raft stops. The reason is reported by whoever waits for that.
+    /// Drives heartbeats and ticks until Raft stops. `Member::stopped` reports the reason.
     pub async fn keep(self, raft: Raft) -> Result<(), Fatal<TypeConfig>> {
         let mut leadership = raft.server_metrics();
         loop {
@@ -75,10 +76,11 @@ impl Pace {
 
     fn due(&self, observed: Observed) -> Due {
         let (least, most) = self.election;
-        // Long election timeouts do not make a leader slow to learn who answers (`membership`).
+        // Cap the interval, so that long election timeouts do not delay the leader's liveness data (see `membership`).
         let least = least.min(QUIET.max(self.heartbeat));
         match observed {
-            // An entry does what a heartbeat does. A follower waits at least three times as long before it stands for election.
+            // An entry also serves as a heartbeat. A follower waits at least three times as long before it starts an
+            // election.
             Observed::Leading(silence) if silence < least => Due::Nothing(least.saturating_sub(silence)),
             Observed::Leading(_) => Due::Heartbeat,
             Observed::Following(silence) if silence < most => Due::Nothing(most.saturating_sub(silence)),

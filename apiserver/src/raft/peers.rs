@@ -15,7 +15,7 @@ use crate::platform::Network;
 /// Maximum message size. The largest message is an append of `MAX_APPEND_ENTRIES` of the largest commands.
 pub const MAX_MESSAGE_BYTES: usize = 256 << 20;
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(500);
-/// Interval of keepalive pings on a silent connection, which is closed if no answer arrives in time.
+/// The interval of keepalive pings on an idle connection, and their timeout.
 const KEEPALIVE: Duration = Duration::from_secs(1);
 
 /// The connections of one member.
@@ -35,7 +35,7 @@ impl Peers {
         Self { network, link_port, channels: Arc::default(), haste: Haste::default() }
     }
 
-    /// Returns whether the others wait for what this member commits.
+    /// Returns the time when a follower last forwarded a write to this member.
     pub fn haste(&self) -> &Haste {
         &self.haste
     }

@@ -1,5 +1,5 @@
-//! A reusable stream of appends to a member: openraft asks for a stream for each heartbeat, and opening one costs more
-//! than the heartbeat itself.
+//! A reusable stream of appends to a member. openraft requests a stream for each heartbeat, and opening a new one costs
+//! more than the heartbeat itself.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -20,9 +20,9 @@ use super::network::{RpcError, from_status, network, unreachable};
 use super::types::TypeConfig;
 use super::wire;
 
-/// Maximum number of unanswered requests. The queue has the same length, so that sending never waits.
+/// The maximum number of requests awaiting a reply. The queue has the same capacity, so sending never blocks.
 const MAX_UNANSWERED: usize = 64;
-/// Length of the entries in unanswered requests at which no further one is sent.
+/// No further request is sent while the requests awaiting a reply have this many bytes of entries.
 const MAX_UNANSWERED_BYTES: usize = 8 << 20;
 
 type Request = AppendEntriesRequest<TypeConfig>;
@@ -48,13 +48,13 @@ impl Pipe {
     }
 }
 
-/// The requests of one call of openraft, and their replies. When all replies have arrived, the pipe returns to where
-/// the next call finds it. If the call is dropped, so is the pipe, because replies would still be in flight.
+/// The requests and replies of one openraft call. Once all replies have arrived, the pipe is put back for the next
+/// call. If the call is dropped, the pipe is dropped too, because replies would still be in flight.
 pub struct Exchange<'a, S> {
     back: &'a mut Option<Pipe>,
     pipe: Pipe,
     input: Option<S>,
-    /// Length of the entries in each unanswered request.
+    /// The size of the entries in each request that awaits a reply.
     unanswered: VecDeque<usize>,
     /// Timeout of a request, so that a frozen member does not block its leader.
     limit: Duration,
@@ -100,10 +100,10 @@ impl<'a, S: Stream<Item = Request> + Unpin> Exchange<'a, S> {
                     self.deadline = later(Instant::now(), self.limit);
                     return Some((wire::append_reply_from(reply).map_err(network), Some(self)));
                 }
-                // The member ends its stream after a refusal.
+                // The member closes its stream after rejecting an append.
                 Next::Reply(Ok(None)) => return None,
                 Next::Reply(Err(status)) => return Some((Err(from_status(status)), None)),
-                Next::TooLate => return Some((Err(unreachable("no answer in time")), None)),
+                Next::TooLate => return Some((Err(unreachable("request timed out")), None)),
             }
         }
         *self.back = Some(self.pipe);

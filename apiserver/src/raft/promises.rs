@@ -1,14 +1,14 @@
-//! Compares a member's log with its newest snapshot, before it takes part in its group. Each promises something about the
-//! other: a member that has lost a part of either has forgotten what it acknowledged, and may not vote.
+//! Checks that a member's log and newest snapshot are consistent before the member joins its group. A member that has
+//! lost part of either has lost acknowledged data, and must not vote.
 
 use super::types::{LogId, Vote};
 
-/// Checks that the log is not older than the newest snapshot, and that the snapshot has what was purged from the log.
-/// The error says what is missing.
+/// Checks that the log is not older than the newest snapshot, and that the snapshot covers the purged entries. The
+/// error describes what is missing.
 pub fn check(vote: Option<Vote>, purged: Option<LogId>, snapshot: Option<LogId>) -> Result<(), String> {
     let vote_term = vote.map_or(0, |vote| vote.leader_id.term);
     let snapshot_term = snapshot.map_or(0, |id| id.leader_id.term);
-    // A vote is on disk before anything of its term.
+    // A vote is written to disk before any entry of its term.
     if snapshot_term > vote_term {
         return Err(format!(
             "the newest snapshot is of term {snapshot_term}, but the last vote in the log is of term {vote_term}: the \

@@ -1,5 +1,5 @@
-//! The way of a write to the log: with the others that wait at the same time, to this member or another that leads, and
-//! again until there is an answer.
+//! Proposes writes to the log: batches concurrent writes, sends them to the leader, and retries until there is a
+//! result.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,9 +18,10 @@ use super::traced;
 use crate::metrics;
 use crate::store::{Outcome, Transaction};
 
-/// The most that an entry with several transactions holds: it costs more than most of them do.
+/// The limits for batching transactions into one entry. An entry costs more than a typical transaction does.
 const BOUNDS: Bounds = Bounds { items: 128, bytes: 256 << 10 };
-/// How much earlier than its callers a proposal gives up waiting for room, so that they hear that it did not happen.
+/// How long before its callers' deadline a batch stops waiting for the byte budget, so that they learn that the write
+/// did not happen.
 const MARGIN: Duration = Duration::from_millis(50);
 
 /// An outcome, and the index at which the leader applied it.
@@ -32,7 +33,7 @@ pub struct Proposals {
     rounds: Rounds,
 }
 
-/// Returns no proposals.
+/// Creates an empty proposal queue.
 pub fn proposals() -> Proposals {
     Proposals { waiting: Batcher::new(BOUNDS), rounds: Rounds::default() }
 }
@@ -42,8 +43,8 @@ fn bytes_of(transaction: &Transaction) -> usize {
 }
 
 impl Member {
-    /// Applies a transaction on the current leader. When this returns, a quorum has it on disk and this member has
-    /// applied it. Retries under the same request ID until there is an answer or the deadline expires.
+    /// Applies a transaction on the current leader. On success, the transaction is durable on a quorum and applied on
+    /// this member. Retries with the same request ID until there is a result or the deadline expires.
     pub async fn propose(&self, transaction: Transaction, deadline: Instant) -> Result<Outcome, ProposeError> {
         let start = Instant::now();
         let result = self.propose_until(transaction, deadline).await;
@@ -90,8 +91,8 @@ impl Member {
         let submitted = self.proposals().waiting.submit((transaction, deadline), bytes, send);
         match tokio::time::timeout_at(deadline, submitted).await {
             Ok(Some(proposed)) => proposed,
-            Ok(None) => Err(ProposeError::Unavailable("the proposal was given up".to_owned())),
-            Err(_) => Err(ProposeError::Unavailable("it was not committed in time".to_owned())),
+            Ok(None) => Err(ProposeError::Unavailable("the proposal was abandoned".to_owned())),
+            Err(_) => Err(ProposeError::Unavailable("the proposal was not committed in time".to_owned())),
         }
     }
 
@@ -115,7 +116,7 @@ impl Member {
         }
     }
 
-    /// Waits for room for a write.
+    /// Waits until a write fits in the in-flight byte budget.
     pub(super) async fn admit(&self, bytes: usize, deadline: Instant) -> Result<Share, ProposeError> {
         self.in_flight().admit(bytes, deadline).await.ok_or(ProposeError::Overloaded)
     }
@@ -130,7 +131,8 @@ impl Member {
         let command = codec::encode_command(transactions);
         let share = self.admit(command.0.len(), deadline).await?;
         let raft = self.raft().clone();
-        // A task of its own: a caller that gives up does not take the write out of the queues that the share stands for.
+        // Run in a separate task: a cancelled caller does not remove the write from the queues, so the permit must
+        // outlive it.
         let write = tokio::spawn(async move {
             let result = raft.client_write(command).await;
             drop((share, spans));

@@ -1,5 +1,5 @@
-//! The barrier before a linearizable read: the leader's index, confirmed by a quorum and applied here. Reads that wait at the
-//! same time share one question, which is asked after the last of them has come.
+//! The barrier before a linearizable read: waits until this member has applied the leader's index, confirmed by a
+//! quorum. Concurrent reads share one read index request, which is sent after all of them have arrived.
 
 use std::sync::Arc;
 
@@ -14,20 +14,20 @@ use super::rounds::Rounds;
 
 type ReadIndex = Result<u64, ProposeError>;
 
-/// The deadlines of the reads for which the leader has not been asked yet.
+/// The deadlines of the reads that are waiting for the next read index request.
 pub struct Reads {
     waiting: Arc<Batcher<Instant, ReadIndex>>,
     rounds: Rounds,
 }
 
-/// Returns no reads.
+/// Creates an empty read queue.
 pub fn none() -> Reads {
-    // The question is the same for any number of them.
+    // One request serves any number of reads.
     Reads { waiting: Batcher::new(Bounds { items: usize::MAX, bytes: 0 }), rounds: Rounds::default() }
 }
 
 impl Member {
-    /// Whether a quorum is reachable. Asks only once; requests retry.
+    /// Returns whether a quorum is reachable. Makes a single attempt, unlike [`Self::read_barrier`].
     pub async fn is_in_touch(&self, deadline: Instant) -> bool {
         self.read_index(deadline).await.is_ok()
     }
@@ -47,14 +47,14 @@ impl Member {
             wait_for_news(&mut leadership, deadline).await?;
         }
         let last = last.as_deref().unwrap_or("no leader is known");
-        Err(ProposeError::Unavailable(format!("no quorum answered in time: {last}")))
+        Err(ProposeError::Unavailable(format!("no quorum responded in time: {last}")))
     }
 
     async fn read_index(&self, deadline: Instant) -> ReadIndex {
         let member = self.clone();
         self.reads().rounds.next().await;
         let asked = self.reads().waiting.submit(deadline, 0, move |reads| member.clone().ask_for(reads));
-        let late = || Err(ProposeError::Unavailable("the leader did not answer in time".to_owned()));
+        let late = || Err(ProposeError::Unavailable("the leader did not respond in time".to_owned()));
         timeout_at(deadline, asked).await.ok().flatten().unwrap_or_else(late)
     }
 

@@ -1,30 +1,30 @@
-//! Rounds through the group: what comes while one is under way waits for its end, and goes together in the next. A round costs
-//! the members several times what one more write or read in it does.
+//! Paces round trips through the group. Requests that arrive during a round wait for it to finish, and are batched into
+//! the next one. A round costs several times as much as one additional write or read in it.
 
 use std::time::Duration;
 
 use tokio::sync::watch;
 
-/// The longest wait. A round that is slow, or never ends, holds nothing up for longer.
+/// The maximum wait for a round to finish, so that a slow or stuck round does not block others.
 const PATIENCE: Duration = Duration::from_millis(10);
 
-/// The number of rounds that are under way.
+/// The number of rounds in progress.
 #[derive(Default)]
 pub struct Rounds(watch::Sender<usize>);
 
-/// A round. It ends when this is dropped.
+/// A round in progress, which ends on drop.
 pub struct Round<'a>(&'a Rounds);
 
 impl Rounds {
-    /// Waits until it is time for the next round.
+    /// Waits until the next round may start.
     pub async fn next(&self) {
         if *self.0.borrow() > 0 {
-            // At the end of any round, or of the patience.
+            // Wait until any round ends, or until the timeout.
             drop(tokio::time::timeout(PATIENCE, self.0.subscribe().changed()).await);
         }
     }
 
-    /// Begins a round.
+    /// Starts a round.
     pub fn begin(&self) -> Round<'_> {
         self.0.send_if_modified(|rounds| {
             *rounds = rounds.saturating_add(1);

@@ -1,4 +1,4 @@
-//! The receiving end of a link, and the requests of followers to a leader.
+//! The server side of Raft: handles messages from other members, and requests that followers forward to the leader.
 
 use std::io;
 use std::path::PathBuf;
@@ -24,7 +24,8 @@ use super::{check, codec};
 use crate::platform::{Work, waited};
 use crate::store::Outcome;
 
-/// How long a forwarded write waits for room. Its member then tries again, for as long as its caller waits.
+/// How long a forwarded write waits for the byte budget. The forwarding member then retries until its caller's
+/// deadline.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 /// Serves the other members.
@@ -66,7 +67,7 @@ impl RaftApi for RaftService {
     ) -> Result<Response<Self::AppendStream>, Status> {
         let mut end = StreamEnd::new(self.member.clone());
         let requests = request.into_inner().map(move |request| {
-            // A broken stream.
+            // The stream failed.
             let request = request.map_err(drop)?;
             match read_append(request) {
                 Ok(request) => {
@@ -74,12 +75,12 @@ impl RaftApi for RaftService {
                     Ok(request)
                 }
                 Err(error) => {
-                    tracing::warn!(%error, "refused an append request");
+                    tracing::warn!(%error, "rejected an append request");
                     Err(())
                 }
             }
         });
-        // An unreadable request ends the stream: later requests must not be appended.
+        // An invalid request ends the stream, because later requests must not be appended.
         let requests = requests
             .take_while(|request| std::future::ready(request.is_ok()))
             .filter_map(|request| std::future::ready(request.ok()));
@@ -188,7 +189,7 @@ impl RaftService {
         let disk = self.member.disk();
         let mut file = disk.create(&path).map_err(failed)?;
         while let Some(chunk) = chunks.message().await? {
-            // In small steps: one large sync would keep the log from the disk.
+            // Sync in small steps, because one large sync would delay the log's fsyncs.
             let written = move || file.write_all(&chunk.data).and_then(|()| file.sync()).map(|()| file);
             file = waited(disk.as_ref(), Work::Waited, written).await.map_err(failed)?;
         }

@@ -1,9 +1,9 @@
-//! Takes over from a leader whose process is gone, without waiting for the election timeout.
+//! Replaces a leader whose process has exited, without waiting for the election timeout.
 //!
-//! When a leader's append stream breaks, the follower connects to its address. A refused connection proves that no
-//! process listens there: the host answers and refuses. The followers then act as if the leader had handed over
-//! leadership: openraft lets such an election bypass the leader's lease. A leader that is merely unreachable is left to
-//! the election timeout. Reads never trust leases, so a wrong guess costs only an election.
+//! When a leader's append stream breaks, the follower connects to the leader's address. "Connection refused" proves
+//! that the host is up and that no process is listening. The followers then act as if the leader had transferred
+//! leadership, which lets the election bypass the leader's lease in openraft. A leader that is merely unreachable is
+//! left to the election timeout. Reads never rely on leases, so a wrong guess only costs an election.
 
 use std::io;
 use std::time::Duration;
@@ -23,17 +23,17 @@ const ASK: Duration = Duration::from_millis(200);
 /// Number of connection attempts, and the pause between them.
 const ATTEMPTS: usize = 5;
 const PAUSE: Duration = Duration::from_millis(15);
-/// The followers stand for election one after the other, to avoid a split vote. An election takes a few milliseconds.
+/// The delay between candidates, which avoids a split vote. An election takes a few milliseconds.
 const STAGGER: Duration = Duration::from_millis(50);
 
-/// Lives as long as an append stream. When dropped, it checks whether the stream's leader is gone.
+/// A guard that lives as long as an append stream. On drop, it checks whether the leader's process has exited.
 pub struct StreamEnd {
     member: Member,
     leader: Option<Vote>,
 }
 
 impl StreamEnd {
-    /// Creates this at the start of a stream.
+    /// Creates the guard at the start of a stream.
     pub fn new(member: Member) -> Self {
         Self { member, leader: None }
     }
@@ -73,33 +73,35 @@ async fn take_over_from(member: Member, vote: Vote) {
     if metrics.vote != vote {
         return;
     }
-    tracing::info!(leader, %address, "the leader's process is gone: standing for election");
+    tracing::info!(leader, %address, "the leader's process has exited; starting an election");
     if let Err(error) = member.raft().handle_transfer_leader(TransferLeaderRequest::new(vote, status.id, None)).await {
-        tracing::debug!(%error, "could not stand for election");
+        tracing::debug!(%error, "failed to start an election");
     }
 }
 
-/// Returns the last log ID of another member; `None` if it does not answer.
+/// Returns the last log ID of another member, or `None` if it does not respond.
 async fn last_log(member: &Member, url: &str) -> Option<Option<LogId>> {
     let mut client = member.peers().client(url).ok()?;
     let reply = tokio::time::timeout(ASK, client.last_log(proto::LastLogRequest {})).await.ok()?.ok()?;
     wire::log_id_from(reply.into_inner().last).ok()
 }
 
-/// Whether nothing listens at an address. A process that is just ending may still hold its port for a moment.
+/// Returns whether connections to an address are refused. Retries, because an exiting process may hold its port
+/// briefly.
 async fn is_refused(network: &dyn Network, address: &str) -> bool {
     for _ in 0..ATTEMPTS {
         match tokio::time::timeout(ASK, network.probe(address.to_owned())).await {
             Ok(Err(error)) if error.kind() == io::ErrorKind::ConnectionRefused => return true,
             Ok(_) => tokio::time::sleep(PAUSE).await,
-            // An address that does not answer at all is unreachable, not gone.
+            // A timeout means that the host is unreachable, not that the process has exited.
             Err(_) => return false,
         }
     }
     false
 }
 
-/// Returns how many go first: those with a longer log, because no one else can win, then those with a smaller ID.
+/// Returns how many candidates go first: those with a longer log, because only they can win, then those with a smaller
+/// ID.
 fn turn(own: (u64, Option<LogId>), others: &[(u64, Option<LogId>)]) -> u32 {
     let goes_first = |other: &&(u64, Option<LogId>)| other.1 > own.1 || (other.1 == own.1 && other.0 < own.0);
     u32::try_from(others.iter().filter(goes_first).count()).unwrap_or(u32::MAX)

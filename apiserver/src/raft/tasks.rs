@@ -1,4 +1,4 @@
-//! The background tasks of a member: found its group, take snapshots, purge the log, count leader changes.
+//! The background tasks of a member: initialize the group, take snapshots, purge the log, and count leader changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,8 +12,9 @@ use super::compaction::Compaction;
 use super::log::LogStorage;
 use super::types::Raft;
 
-/// Founds a group. All founders propose the same group, but each then stands for election, and simultaneous candidates
-/// need a second election. So all founders except the first wait a while for a vote request.
+/// Initializes a new group. All initial members propose the same membership, but each then starts an election, and
+/// simultaneous candidates need a second election. All members except the first therefore wait up to `delay` for a vote
+/// request.
 pub async fn found(raft: Raft, founders: BTreeMap<u64, BasicNode>, patience: Duration) {
     let mut metrics = raft.server_metrics();
     let asked = async {
@@ -21,15 +22,15 @@ pub async fn found(raft: Raft, founders: BTreeMap<u64, BasicNode>, patience: Dur
         {
         }
     };
-    // Without a vote request by then, the first founder may never start.
+    // If no vote request arrives in time, the first member may never start, so initialize here.
     drop(tokio::time::timeout(patience, asked).await);
     if let Err(error) = raft.initialize(founders).await {
-        tracing::debug!(%error, "the group was founded by another member");
+        tracing::debug!(%error, "the group was initialized by another member");
     }
 }
 
-/// Takes a snapshot whenever one is due, and then purges the entries that are more than `kept_bytes` behind it, until
-/// raft shuts down. openraft itself limits their number.
+/// Takes a snapshot whenever one is due, then purges the entries more than `retained_bytes` before it. Runs until Raft
+/// shuts down. openraft itself limits the number of retained entries.
 pub async fn compact(raft: Raft, compaction: Arc<Compaction>, log: LogStorage, kept_bytes: usize) {
     let mut metrics = raft.data_metrics();
     loop {

@@ -1,4 +1,4 @@
-//! The spans of the transactions that a member commits, writes to its log and applies. Without traces, there are none.
+//! Tracing spans for the transactions that a member commits, logs and applies. Does nothing if tracing is off.
 
 use squall_process::traces::{Hop, Request, Span, tracer};
 
@@ -6,7 +6,7 @@ use super::codec::decode_command;
 use super::types::Payload;
 use crate::store::{Change, Transaction};
 
-/// Begins a hop of each transaction.
+/// Starts a span for this hop of each transaction.
 pub fn begin(hop: Hop, transactions: &[Transaction]) -> Vec<Span> {
     match tracer() {
         Some(_) => transactions.iter().filter_map(|transaction| Span::begin(hop, transaction.request_id)).collect(),
@@ -14,16 +14,16 @@ pub fn begin(hop: Hop, transactions: &[Transaction]) -> Vec<Span> {
     }
 }
 
-/// Begins a hop of each transaction in an entry of the log.
+/// Starts a span for this hop of each transaction in a log entry.
 pub fn begin_entry(hop: Hop, payload: &Payload) -> Vec<Span> {
     match (tracer(), payload) {
-        // Whoever applies the entry reports an unreadable one.
+        // An undecodable entry is reported when it is applied.
         (Some(_), Payload::Normal(command)) => begin(hop, &decode_command(command).unwrap_or_default()),
         _ => Vec::new(),
     }
 }
 
-/// The writes that an apply makes, until readers see them.
+/// The spans of applied writes that are not yet visible to readers.
 #[derive(Default)]
 pub struct Applying {
     spans: Vec<Span>,
@@ -31,7 +31,7 @@ pub struct Applying {
 }
 
 impl Applying {
-    /// Notes a transaction and the changes that it made.
+    /// Records a transaction and the changes that it made.
     pub fn note(&mut self, request: Request, changes: &[Change]) {
         if let Some(span) = Span::begin(Hop::Apply, request) {
             self.spans.push(span);
@@ -39,7 +39,8 @@ impl Applying {
         }
     }
 
-    /// Shows the changes to readers by `publish`. Watches may deliver them at once.
+    /// Calls `publish` and then ends the spans. The changes are registered first, because watches may deliver them
+    /// immediately.
     pub fn end_with(self, publish: impl FnOnce()) {
         if let Some(tracer) = tracer() {
             self.changes.iter().for_each(|(revision, request)| tracer.shown(*revision, *request));

@@ -1,4 +1,4 @@
-//! The service account of a new pod (Kubernetes: the admission plugin ServiceAccount).
+//! Checks the service account of a new pod (Kubernetes: the ServiceAccount admission plugin).
 
 use std::time::Duration;
 
@@ -9,13 +9,14 @@ use squall_process::identity::Caller;
 use super::{Freshness, Registry};
 use crate::keys;
 
-/// How often a missing account is looked for, and the delay in between (Kubernetes: 10 times, 100 ms).
+/// The number of lookups of a missing account, and the delay between them (Kubernetes: 10 times, 100 ms).
 const ATTEMPTS: usize = 10;
 const DELAY: Duration = Duration::from_millis(100);
 const DEFAULT: &str = "default";
 
 impl Registry {
-    /// Refuses a new object whose service account does not exist, or that the classes and limits of the cluster forbid.
+    /// Rejects a new object if its service account does not exist, or if the cluster's classes and LimitRanges forbid
+    /// it.
     pub(super) async fn admit(&self, object: &mut Object, caller: &Caller) -> Result<(), Error> {
         self.apply_classes(object, caller).await?;
         match object {

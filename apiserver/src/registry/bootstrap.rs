@@ -1,4 +1,4 @@
-//! The initial objects of every cluster: the namespaces and their contents, the first roles, and the
+//! Creates the initial objects of every cluster: the system namespaces and their contents, the default roles, and the
 //! `kubernetes` service.
 
 use std::sync::atomic::Ordering;
@@ -27,7 +27,7 @@ use crate::store::Revision;
 const NAMESPACES: [&str; 4] = ["default", "kube-system", "kube-node-lease", "kube-public"];
 
 impl Registry {
-    /// Whether every initial object has been created. It stays so if somebody deletes one later.
+    /// Returns whether all initial objects have been created. Stays true if one is deleted later.
     #[must_use]
     pub fn has_begun(&self) -> bool {
         if self.is_read_only() || self.inner.begun.load(Ordering::Relaxed) {
@@ -39,13 +39,13 @@ impl Registry {
         begun
     }
 
-    /// Returns a signal for each change of a namespace.
+    /// Returns a receiver that is notified whenever a namespace changes.
     #[must_use]
     pub fn watch_namespaces(&self) -> watch::Receiver<Revision> {
         self.member().view().watch_collection(&keys::collection(Kind::Namespace, ""))
     }
 
-    /// Whether this member leads.
+    /// Returns whether this member is the leader.
     #[must_use]
     pub fn leads(&self) -> bool {
         self.member().leads()
@@ -53,7 +53,7 @@ impl Registry {
 
     /// Creates missing initial objects. All members do this; an object that already exists is not an error.
     ///
-    /// The binding of administrators comes last: `has_begun` looks for it.
+    /// The cluster-admin binding is created last, because [`Self::is_bootstrapped`] checks for it.
     pub async fn bootstrap(&self) -> Result<(), Error> {
         self.create_absent(NAMESPACES.map(|name| Object::from(namespace(name)))).await?;
         let storage = self.missing_storage().await?;
@@ -63,8 +63,8 @@ impl Registry {
         self.create_if_absent(administrators().into()).await
     }
 
-    /// Returns the first class of storage if the cluster has none, such as one of an earlier release. Only for the first
-    /// round after a start: people may want another class, or none.
+    /// Returns the default StorageClass if the cluster has none, for example because an earlier release created it.
+    /// Only checks on the first pass after startup, because users may replace or delete the class.
     async fn missing_storage(&self) -> Result<Option<Object>, Error> {
         if self.is_bare || self.inner.has_storage.load(Ordering::Relaxed) {
             return Ok(None);
@@ -74,7 +74,7 @@ impl Registry {
         Ok(if kept(&state, STORAGE, "")?.is_empty() { standard_storage() } else { None })
     }
 
-    /// Creates those of some objects that are missing, all at once.
+    /// Concurrently creates the objects that do not exist yet.
     async fn create_absent(&self, objects: impl IntoIterator<Item = Object>) -> Result<(), Error> {
         try_join_all(objects.into_iter().map(|object| self.create_if_absent(object))).await.map(drop)
     }
@@ -93,7 +93,7 @@ impl Registry {
         self.keep(kubernetes_slice(&addresses, port).into()).await
     }
 
-    /// Creates an object if it is missing. If this member leads, it also takes back what others made of its content.
+    /// Creates an object if it is missing. The leader also reverts changes to its content.
     async fn keep(&self, wanted: Object) -> Result<(), Error> {
         let resource = ResourceRef::object(wanted.kind(), &wanted.meta().namespace, &wanted.meta().name);
         self.create_if_absent(wanted.clone()).await?;
@@ -110,7 +110,7 @@ impl Registry {
         }
     }
 
-    /// Creates the contents of every namespace: the service account that pods run as, and the CA that they trust.
+    /// Creates the default service account and the CA ConfigMap in every namespace.
     async fn furnish_namespaces(&self) -> Result<(), Error> {
         if self.is_bare {
             return Ok(());
@@ -126,7 +126,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Creates the contents of one namespace.
+    /// Creates the default service account and the CA ConfigMap in one namespace.
     pub(super) async fn furnish(&self, name: &str) -> Result<(), Error> {
         let mut account = ServiceAccount::default();
         "default".clone_into(&mut account.metadata.name);
@@ -153,19 +153,19 @@ impl Registry {
         resource.name.clear();
         match Box::pin(self.create(&resource, Decoded { object, warnings: Vec::new() }, &by_server())).await {
             Err(error) if error.is(Reason::AlreadyExists) => Ok(()),
-            // An existing service holds its own address.
+            // An existing service fails with `Invalid`, because its cluster IP is already allocated.
             Err(error) if error.is(Reason::Invalid) && resource.kind == Kind::Service => Ok(()),
             other => other.map(drop),
         }
     }
 }
 
-/// The server may give every right.
+/// Returns write options with the server as the caller, which may grant any permission.
 fn by_server() -> WriteOptions {
     WriteOptions { caller: Caller::server(), ..WriteOptions::default() }
 }
 
-/// The stored object with the wanted content. `None` if it has it already.
+/// Returns the stored object with the desired content, or `None` if it already has that content.
 fn with_content(stored: Object, wanted: Object) -> Option<Object> {
     match (stored, wanted) {
         (Object::ConfigMap(mut stored), Object::ConfigMap(wanted)) if stored.data != wanted.data => {
@@ -200,7 +200,8 @@ fn ca_map(namespace: &str, ca: &str) -> ConfigMap {
     map
 }
 
-/// Says since when the use of old tokens is noted: there have never been any. Kubernetes' controllers look for it.
+/// Returns the ConfigMap that records when tracking of legacy tokens began. Squall has no legacy tokens, but
+/// Kubernetes' controllers look for this object.
 fn tracked_tokens(now: Timestamp) -> ConfigMap {
     let mut map = ConfigMap::default();
     "kube-apiserver-legacy-service-account-token-tracking".clone_into(&mut map.metadata.name);
@@ -231,7 +232,8 @@ fn kubernetes_service(address: String, target: i32) -> Service {
     service
 }
 
-/// The older form of the slice below. Kubernetes: it says itself that nobody has to mirror it.
+/// Returns the legacy Endpoints of the `kubernetes` service. As in Kubernetes, a label exempts it from EndpointSlice
+/// mirroring.
 fn kubernetes_endpoints(addresses: &[(String, i32)], port: i32) -> Endpoints {
     let mut endpoints = Endpoints::default();
     "kubernetes".clone_into(&mut endpoints.metadata.name);

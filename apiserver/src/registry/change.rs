@@ -1,6 +1,6 @@
-//! One change: read the object, decide what becomes of it, charge it, write it, and retry if it has changed meanwhile.
+//! The read-modify-write loop: read the object, decide its new state, charge quotas, write it, and retry on conflict.
 //!
-//! All verbs go through this loop. They differ in their pure decision, from the stored object to a [`Decided`].
+//! All verbs use this loop. Each supplies a pure function from the stored object to a [`Decision`].
 
 use std::sync::Arc;
 
@@ -24,17 +24,17 @@ use crate::{admission, keys};
 /// The decision about an object.
 pub(super) struct Decided {
     pub(super) fate: Fate,
-    /// Other objects that change with it, each read at its resource version and written anew.
+    /// Other objects to write in the same transaction, as pairs of the version read and the new version.
     pub(super) beside: Vec<(Object, Object)>,
 }
 
-/// The fate of an object.
+/// What to do with an object.
 pub(super) enum Fate {
-    /// It stays as it is.
+    /// Leave the object unchanged.
     Keep,
-    /// It is stored in this form.
+    /// Store this new version.
     Store(Box<Object>),
-    /// It is removed.
+    /// Remove the object.
     Remove,
 }
 
@@ -50,29 +50,29 @@ impl From<Fate> for Decided {
     }
 }
 
-/// The inputs of a decision beside the stored object.
+/// The inputs of a decision other than the stored object.
 pub(super) struct Moment {
     pub(super) now: Timestamp,
     /// A state at least as recent as the stored object.
     pub(super) state: Arc<State>,
-    /// The same for a repeated request, so that it generates the same name.
+    /// The random seed. It is the same for a retried request, so that the same name is generated.
     pub(super) seed: u64,
     /// The uid of a new object.
     pub(super) uid: String,
 }
 
-/// The object that a change starts from.
+/// The version of the object that a change is based on.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Start {
-    /// There is none: the object is new.
+    /// No object is read, because the object is new.
     Nothing,
-    /// This member's own, if deciding from it leads to a write; else the most recent one.
+    /// This member's local copy if that leads to a successful write, and otherwise the most recent version.
     Own,
-    /// The most recent one.
+    /// The most recent version.
     MostRecent,
 }
 
-/// A change that a request asks for.
+/// A requested change.
 pub(super) struct Job<'a> {
     pub(super) resource: &'a ResourceRef,
     pub(super) options: &'a WriteOptions,
@@ -102,7 +102,7 @@ struct Attempted {
 
 /// The result of preparing an attempt.
 enum Prepared {
-    /// The request is done: executed earlier, or nothing changes.
+    /// There is nothing to write: the request was already executed, or changes nothing.
     Done(Changed),
     Ready(Box<Attempted>),
 }
@@ -112,14 +112,14 @@ enum Tried {
     Written(Changed),
     /// The object has changed since it was read.
     Overtaken,
-    /// Another write took an address or a quota: the change can be retried.
+    /// Another write claimed the address or changed the quota. The change can be retried.
     Again,
 }
 
 /// One round of the loop.
 #[derive(Clone, Copy)]
 struct Round {
-    /// The request's.
+    /// The request ID.
     id: RequestId,
     number: usize,
     /// The freshness of the object that is read.
@@ -136,11 +136,11 @@ impl Job<'_> {
         }
     }
 
-    /// The error of a change whose object another write has taken; `None` if it may try again.
+    /// Returns the error for a write conflict, or `None` if the change may be retried.
     fn overtaken(&self) -> Option<Error> {
         let ResourceRef { kind, name, .. } = self.resource;
         match self.start {
-            // A generated name has been taken: the next one is another.
+            // The generated name is taken. The next attempt generates a different one.
             Start::Nothing if name.is_empty() => None,
             Start::Nothing => Some(Error::already_exists(*kind, name)),
             Start::Own | Start::MostRecent if self.version.is_empty() => None,
@@ -150,8 +150,8 @@ impl Job<'_> {
 }
 
 impl Registry {
-    /// Reads the object, lets `decide` determine what becomes of it, and writes that if the object has not changed
-    /// meanwhile. Otherwise retries, unless the caller requires a resource version.
+    /// Reads the object, calls `decide`, and writes the result if the object has not changed in the meantime. On
+    /// conflict, retries unless the caller requires a resource version.
     pub(super) async fn change(
         &self,
         job: &Job<'_>,
@@ -215,7 +215,7 @@ impl Registry {
         self.settle(job, old, decided, moment.now)
     }
 
-    /// Completes a decided object: its owner, its counted quota, its claims, its key.
+    /// Completes a decision with field ownership, quota status, address claims and the store key.
     fn settle(
         &self,
         job: &Job<'_>,
@@ -235,7 +235,8 @@ impl Registry {
                 new.meta_mut().resource_version.clear();
                 self.count_quota(&mut new, old.as_ref())?;
                 let claims = self.claim_addresses(&mut new, old.as_ref())?;
-                // One that is only now marked is seen so before it goes.
+                // An object that is only now marked for deletion is stored, so that watchers see the mark before the
+                // removal.
                 let was_marked = old.as_ref().is_some_and(|old| old.meta().deletion_timestamp.is_some());
                 let remove = was_marked && nothing_holds(&new);
                 (new, remove, claims)
@@ -259,7 +260,7 @@ impl Registry {
         Ok(Prepared::Ready(Box::new(Attempted { key, old, new, remove, claims, beside })))
     }
 
-    /// Charges an attempt and writes it, if everything that it was decided from is still the same.
+    /// Charges quotas and writes an attempt, provided that nothing it was based on has changed.
     async fn try_write(
         &self,
         job: &Job<'_>,
@@ -269,7 +270,7 @@ impl Registry {
         let Attempted { key, old, new, remove, claims, beside } = attempted;
         let charges = match self.charge(old.as_ref(), (!remove).then_some(&new), number).await {
             Ok(charges) => charges,
-            // An earlier attempt of this very request may have used up the quota.
+            // An earlier attempt of the same request may have used up the quota.
             Err(refusal) => {
                 let state = self.state(Freshness::MostRecent).await?;
                 let Done { object, deleted } = self
@@ -282,7 +283,7 @@ impl Registry {
         let writes = if remove { removal(&key, &new) } else { vec![put(&key, &new)] };
         let value = writes.first().and_then(|write| write.value.clone());
         let mut change = Draft { compares: vec![at(&key, read_at)], writes };
-        // Rules that have been replaced meanwhile decide nothing.
+        // Fail the write if the CRD has changed since the object was validated.
         let rules =
             new.version().filter(|_| !remove).map(|version| at(&definition_key(new.kind()), version.revision()));
         change.compares.extend(rules);
@@ -295,7 +296,7 @@ impl Registry {
             change.writes.push(put(&key, written));
         }
         charges.add_to(&mut change)?;
-        // Freed while it is in the processor's cache: the next write takes the same memory.
+        // Free these while they are still in the CPU cache, so that the next write reuses the memory.
         drop((old, beside));
         match self.write(change, id, job.attempt(number), job.options).await? {
             Written::At(revision) if remove => {
@@ -333,8 +334,8 @@ enum Read {
     Done(Done),
 }
 
-/// Whether nothing changes, not even the version in which the object is stored. The new object has no resource version,
-/// before and after.
+/// Returns whether the write would change nothing, not even the storage version. Leaves `new` without a resource
+/// version.
 fn is_same(new: &mut Object, old: &Object) -> bool {
     new.meta_mut().resource_version.clone_from(&old.meta().resource_version);
     let is_same = *new == *old && !old.is_outdated();
@@ -342,7 +343,7 @@ fn is_same(new: &mut Object, old: &Object) -> bool {
     is_same
 }
 
-/// Whether nothing holds the object any longer: it is being deleted, and its finalizers and grace period are gone.
+/// Returns whether the object can be removed: it is being deleted, and has no finalizers and no grace period.
 fn nothing_holds(object: &Object) -> bool {
     let meta = object.meta();
     meta.deletion_timestamp.is_some()

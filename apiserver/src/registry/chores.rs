@@ -1,4 +1,4 @@
-//! The work that an apiserver does without a request. Each chore sleeps until it may have something to do.
+//! The apiserver's background tasks. Each task sleeps until it may have work to do.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -8,19 +8,19 @@ use tokio::time::Instant;
 
 use super::Registry;
 
-/// Interval for recreating missing initial objects, while anything changes. Kubernetes uses 10 s.
+/// The interval for recreating missing initial objects while the cluster is active. Kubernetes uses 10 s.
 const RECONCILE: Duration = Duration::from_secs(1);
-/// The shortest interval: many new namespaces are looked after together.
+/// The minimum interval between passes, so that many new namespaces are handled together.
 const PACE: Duration = Duration::from_millis(50);
 /// Interval for recounting quotas, which reads their namespaces' objects. Kubernetes: every 5 min and after deletions.
 const RECOUNT: Duration = Duration::from_secs(10);
-/// Interval for removing expired events, and the states of lists that nobody continues.
+/// The interval for removing expired events, and the pinned states of abandoned paginated lists.
 const EXPIRE: Duration = Duration::from_secs(60);
 /// Delay after a failed attempt.
 const RETRY: Duration = Duration::from_millis(100);
 
 impl Registry {
-    /// Does all chores for ever.
+    /// Runs all background tasks forever.
     pub async fn do_chores(&self) -> Infallible {
         tokio::select! {
             never = keep_first_objects(self) => never,
@@ -32,7 +32,8 @@ impl Registry {
     }
 }
 
-/// Creates the initial objects as soon as there is a leader, those of a new namespace at once, and recreates deleted ones.
+/// Creates the initial objects as soon as there is a leader, populates new namespaces immediately, and recreates
+/// deleted objects.
 async fn keep_first_objects(registry: &Registry) -> Infallible {
     if registry.is_read_only() {
         return std::future::pending().await;
@@ -41,7 +42,7 @@ async fn keep_first_objects(registry: &Registry) -> Infallible {
     loop {
         namespaces.mark_unchanged();
         let changed = changed(registry);
-        // One member is enough; the others look afterwards whether it has done all.
+        // Only the leader bootstraps. The other members check afterwards that nothing is missing.
         if !registry.has_begun() && !registry.leads() {
             changed.await;
             continue;
@@ -59,7 +60,7 @@ async fn keep_first_objects(registry: &Registry) -> Infallible {
     }
 }
 
-/// Returns a wait that ends when objects or members are others than at the time of this call.
+/// Returns a future that resolves when an object or the membership changes after this call.
 fn changed(registry: &Registry) -> impl Future<Output = ()> + use<> {
     let (mut activity, regrouped) = (registry.member().view().watch_activity(), registry.member().regrouped());
     async move {
@@ -70,7 +71,7 @@ fn changed(registry: &Registry) -> impl Future<Output = ()> + use<> {
     }
 }
 
-/// Removes what is too old.
+/// Periodically removes expired events and pinned list states.
 async fn expire(registry: &Registry) -> Infallible {
     loop {
         tokio::time::sleep(EXPIRE).await;

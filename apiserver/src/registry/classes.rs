@@ -1,4 +1,5 @@
-//! The classes and the limits that decide about an object. They are read from the store; pure functions apply them.
+//! Reads the classes and LimitRanges that affect an object from the store. The pure functions in `admission` apply
+//! them.
 
 use serde_json::{Value, json};
 use squall_api::core::v1::Pod;
@@ -18,15 +19,15 @@ const RUNTIMES: (&str, &str) = ("node.k8s.io", "runtimeclasses");
 const LIMIT_RANGES: (&str, &str) = ("", "limitranges");
 pub(super) const STORAGE: (&str, &str) = ("storage.k8s.io", "storageclasses");
 const INGRESSES: (&str, &str) = ("networking.k8s.io", "ingressclasses");
-/// The older ways in which an Ingress and a claim name their classes.
+/// The legacy annotations with which an Ingress and a PersistentVolumeClaim name their class.
 const INGRESS_CLASS: &str = "kubernetes.io/ingress.class";
 const STORAGE_CLASS: &str = "volume.beta.kubernetes.io/storage-class";
-/// The finalizers that keep claims and volumes while they are used (Kubernetes: the admission plugin
-/// StorageObjectInUseProtection). Controllers remove them.
+/// The finalizers that protect claims and volumes while they are in use (Kubernetes: the StorageObjectInUseProtection
+/// admission plugin). Controllers remove them.
 const PROTECTIONS: [(&str, &str); 2] =
     [("PersistentVolume", "kubernetes.io/pv-protection"), ("PersistentVolumeClaim", "kubernetes.io/pvc-protection")];
 
-/// The classes of priority that every cluster begins with.
+/// Returns the built-in PriorityClasses.
 pub(super) fn first_classes() -> Vec<Object> {
     let classes = [
         (
@@ -47,7 +48,7 @@ pub(super) fn first_classes() -> Vec<Object> {
     classes.into_iter().filter_map(class).collect()
 }
 
-/// The class of storage that a cluster begins with, as in kind: a volume is made on the node of its first pod.
+/// Returns the default StorageClass. As in kind, a volume is provisioned on the node of its first pod.
 pub(super) fn standard_storage() -> Option<Object> {
     let json = json!({
         "metadata": {"name": "standard", "annotations": {"storageclass.kubernetes.io/is-default-class": "true"}},
@@ -58,7 +59,7 @@ pub(super) fn standard_storage() -> Option<Object> {
     Object::from_json(Kind::find(STORAGE.0, STORAGE.1)?, json).ok()
 }
 
-/// Returns the stored objects of a kept kind; an empty namespace means all namespaces.
+/// Returns the stored objects of a schema-defined kind. An empty namespace means all namespaces.
 pub fn kept(state: &State, (group, plural): (&str, &str), namespace: &str) -> Result<Vec<KeptObject>, Error> {
     let Some(kind) = Kind::find(group, plural) else { return Ok(Vec::new()) };
     let mut found = Vec::new();
@@ -75,7 +76,7 @@ impl Registry {
     pub(super) async fn apply_classes(&self, object: &mut Object, caller: &Caller) -> Result<(), Error> {
         match object {
             Object::Pod(pod) => {
-                // Kubernetes: limits see the defaults.
+                // As in Kubernetes, LimitRanges are applied after defaulting.
                 pod.set_defaults();
                 self.apply_to_pod(pod).await
             }
@@ -146,7 +147,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Refuses an object that the limits and classes of the cluster forbid. A changed pod is free.
+    /// Rejects an object that the cluster's LimitRanges and classes forbid. Pods are only checked on creation.
     pub(super) fn check_classes(&self, object: &Object) -> Result<(), Error> {
         let Object::Kept(kept) = object else { return Ok(()) };
         let forbidden = |detail: String| Error::forbidden(object.kind(), &object.meta().name, &detail);
@@ -169,12 +170,12 @@ impl Registry {
         Ok(())
     }
 
-    /// Returns the limits of a namespace, by LimitRange.
+    /// Returns the limits of a namespace, grouped by LimitRange.
     fn limits(&self, namespace: &str) -> Result<Vec<Vec<Limits>>, Error> {
         Ok(kept(&self.member().view().state(), LIMIT_RANGES, namespace)?.iter().map(Limits::of).collect())
     }
 
-    /// Returns the class of pods that name none: the lowest, if there are several.
+    /// Returns the default PriorityClass. If there are several, the lowest wins.
     fn default_priority(&self) -> Result<Option<KeptObject>, Error> {
         let classes = kept(&self.member().view().state(), PRIORITIES, "")?;
         Ok(classes.into_iter().filter(is_default).min_by_key(|class| class.at("value").and_then(Value::as_i64)))
@@ -198,7 +199,7 @@ fn is_default(class: &KeptObject) -> bool {
     class.at("globalDefault") == Some(&Value::Bool(true))
 }
 
-/// Fails with all problems in one text, if there are any.
+/// Fails with all problems joined into one message, if there are any.
 fn refuse(problems: &[String]) -> Result<(), String> {
     match problems {
         [] => Ok(()),

@@ -1,5 +1,5 @@
-//! Detects whether a member has lost contact with the others. Its watches would then miss changes unnoticed, so they
-//! end and their clients watch elsewhere.
+//! Detects when a member has lost contact with the quorum. Its watches would then silently miss changes, so they are
+//! ended and their clients reconnect to another member.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -11,19 +11,20 @@ use tokio::time::Instant;
 
 use super::Registry;
 
-/// Committed entries show the quorum. It is checked when none has come for this long: an idle cluster renews its Leases
-/// each second.
+/// The quorum is checked when no entry has been committed for this long. Even an idle cluster renews its Leases every
+/// second.
 const QUIET: Duration = Duration::from_millis(1_100);
-/// The least interval between the checks that follow a failed one.
+/// The minimum interval between checks after a failed check.
 const PERIOD: Duration = Duration::from_millis(500);
-/// While entries come, it is checked once in so many quiet times all the same: a member may hear and not be heard.
+/// While entries arrive, the quorum is still checked after this many idle periods, because a member may be able to
+/// receive but not send.
 const RARELY: u32 = 2;
 /// Timeout of a quorum check.
 const LIMIT: Duration = Duration::from_millis(700);
-/// Number of failed checks after which the quorum is unreachable. An election takes less time.
+/// The number of consecutive failed checks after which the quorum counts as lost. An election takes less time.
 const SILENCES: u32 = 3;
 
-/// The last known state of the contact.
+/// Whether contact with the quorum has been lost, as of the last check.
 pub struct Contact {
     lost: watch::Sender<bool>,
 }
@@ -60,7 +61,7 @@ impl Registry {
         }
     }
 
-    /// Whether this member can serve, as far as it knows without asking: what a load balancer learns from `/readyz`.
+    /// Returns whether this member can serve requests, from local state only. `/readyz` reports this to load balancers.
     #[must_use]
     pub fn is_in_touch(&self) -> bool {
         !*self.inner.contact.lost.borrow() && self.member().status().leader.is_some() && self.has_begun()

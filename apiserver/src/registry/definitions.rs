@@ -1,4 +1,4 @@
-//! The custom kinds, as their definitions say at the revision that this member has reached.
+//! The custom kinds, compiled from the CRDs at this member's current revision.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,13 +13,13 @@ use crate::keys;
 use crate::request::{BuiltIn, Kinds, ResourceRef, Served};
 use crate::store::{Entry, State};
 
-/// A definition as it was compiled at a revision; `None` if it cannot be served.
+/// A CRD compiled at a revision. `definition` is `None` if the CRD cannot be served.
 struct Compiled {
     revision: u64,
     definition: Option<Arc<Definition>>,
 }
 
-/// The compiled definitions by name. Each is compiled once for each change.
+/// A cache of compiled CRDs by name. Each CRD is compiled once per change.
 #[derive(Default)]
 pub(super) struct Known(Mutex<BTreeMap<String, Compiled>>);
 
@@ -28,14 +28,14 @@ impl Known {
         self.0.lock()
     }
 
-    /// Returns the definition in an entry.
+    /// Returns the compiled CRD for a store entry.
     fn of(&self, name: &str, entry: &Entry) -> Option<Arc<Definition>> {
         if let Some(known) = self.map().get(name)
             && known.revision == entry.mod_revision
         {
             return known.definition.clone();
         }
-        // Nobody waits while it is compiled.
+        // Compile without holding the lock.
         let definition = compile(entry);
         let compiled = Compiled { revision: entry.mod_revision, definition: definition.clone() };
         self.map().insert(name.to_owned(), compiled);
@@ -46,7 +46,7 @@ impl Known {
 fn compile(entry: &Entry) -> Option<Arc<Definition>> {
     let found = decode_stored(Kind::CustomResourceDefinition, entry).map(|object| match object {
         Object::CustomResourceDefinition(definition) => Definition::of(&definition, entry.mod_revision),
-        _ => Err("it is no definition".to_owned()),
+        _ => Err("the object is not a CustomResourceDefinition".to_owned()),
     });
     match found {
         Ok(Ok(definition)) => Some(Arc::new(definition)),
@@ -72,7 +72,7 @@ impl Registry {
         self.inner.definitions.of(&name, entry)
     }
 
-    /// Returns the definitions of all custom kinds that clients can use, in the order of their names.
+    /// Returns all established CRDs, sorted by name.
     #[must_use]
     pub fn definitions(&self) -> Vec<Arc<Definition>> {
         let state = self.member().view().state();
@@ -90,7 +90,8 @@ impl Registry {
         self.definition(&self.member().view().state(), info.group, info.plural)?.storage().cloned()
     }
 
-    /// Returns the rules of any version in which an object may be stored. Fails if the definition has it no longer.
+    /// Returns the schema of the version that an object is stored in, served or not. Fails if the CRD no longer has
+    /// that version.
     pub fn rules_of(&self, kind: Kind) -> Result<Arc<Version>, Error> {
         let info = kind.info();
         let definition = self.definition(&self.member().view().state(), info.group, info.plural);
@@ -101,31 +102,31 @@ impl Registry {
         })
     }
 
-    /// Converts an object that was stored in another version than it is wanted in.
+    /// Converts an object that was stored in a different version to the `target` version.
     pub(super) async fn in_version(&self, object: Object, wanted: &Served) -> Result<Object, Error> {
         if object.kind() == wanted.kind {
             return Ok(object);
         }
-        let converter = self.converter.ok_or_else(|| Error::internal("nothing converts objects here"))?;
+        let converter = self.converter.ok_or_else(|| Error::internal("no converter is configured"))?;
         let stored = object.kind().info().version;
         let mut converted = converter(self.clone(), object, wanted.clone()).await?;
         converted.set_stored_in(stored);
         Ok(converted)
     }
 
-    /// Returns the rules by which a state shows objects of a kind. A repeated request may have come with older ones than those
-    /// by which its first attempt was executed. Without a definition, the known rules remain.
+    /// Returns the schema of a kind in `state`. A retried request may carry an older schema than its first attempt
+    /// used. If the CRD is gone, returns `known`.
     pub(super) fn rules_in(&self, state: &State, kind: Kind, known: Option<&Arc<Version>>) -> Option<Arc<Version>> {
         let (known, info) = (known?, kind.info());
         let definition = self.definition(state, info.group, info.plural);
         definition.and_then(|definition| definition.version(info.version).cloned()).or_else(|| Some(known.clone()))
     }
 
-    /// Finds the kind of a request. A definition that this member has not seen yet may have been acknowledged, so an
-    /// unknown kind is looked for in the most recent state.
+    /// Resolves the kind of a request. An unknown kind is looked up again in the most recent state, because this member
+    /// may not have applied a new CRD yet.
     pub async fn find_kind(&self, group: &str, version: &str, plural: &str) -> Result<Option<Served>, Error> {
         match self.find(group, version, plural) {
-            // Custom kinds have a group with a dot, and most requests for others are typing errors.
+            // Custom groups always contain a dot. An unknown group without one is usually a typo.
             None if group.contains('.') => {
                 self.state(Freshness::MostRecent).await?;
                 Ok(self.find(group, version, plural))
@@ -134,8 +135,8 @@ impl Registry {
         }
     }
 
-    /// Waits until this member has all that was acknowledged before it started. Until then, it knows too few custom kinds, and
-    /// whoever asks once for all kinds would miss them.
+    /// Waits until this member has applied everything that was acknowledged before it started. Until then, discovery
+    /// would miss custom kinds, and clients that run discovery once would never see them.
     pub async fn catch_up(&self) -> Result<(), Error> {
         if !self.inner.is_caught_up.load(Ordering::Relaxed) {
             self.state(Freshness::MostRecent).await?;
@@ -144,20 +145,19 @@ impl Registry {
         Ok(())
     }
 
-    /// Fails if a state has another definition of a kind than the one that these rules are from: a state is not read by
-    /// rules that have been replaced in it.
+    /// Fails if the kind's CRD in `state` has been changed or deleted since `served` was compiled.
     pub(crate) fn confirm(state: &State, served: &Served) -> Result<(), Error> {
         let Some(version) = &served.version else { return Ok(()) };
         let entry = state.get(&definition_key(served.kind));
-        // An earlier state is read by the rules of today.
+        // An older state is read with the current schema.
         if entry.is_none_or(|entry| entry.mod_revision > version.revision()) && state.revision() >= version.revision() {
             return Err(changed(served.kind));
         }
         Ok(())
     }
 
-    /// Returns the resource with the rules of the most recent definition, if they are others. Fails if there is no such
-    /// kind any longer.
+    /// Returns the resource with the schema of the most recent CRD, or `None` if the CRD is unchanged. Fails if the
+    /// kind no longer exists.
     pub async fn renewed(&self, resource: &ResourceRef) -> Result<Option<ResourceRef>, Error> {
         let Some(version) = &resource.version else { return Ok(None) };
         self.state(Freshness::MostRecent).await?;
@@ -169,12 +169,12 @@ impl Registry {
     }
 }
 
-/// The key of the definition of a custom kind.
+/// Returns the store key of a custom kind's CRD.
 pub fn definition_key(kind: Kind) -> String {
     keys::object(Kind::CustomResourceDefinition, "", &kind.info().plural_group())
 }
 
-/// The definition of a kind is another than the one that a request went by.
+/// Returns the error for a request whose CRD changed while it was processed.
 pub(super) fn changed(kind: Kind) -> Error {
     Error::unavailable(format!("the definition of {} has changed, please try again", kind.info().plural_group()))
 }

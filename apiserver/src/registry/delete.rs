@@ -1,4 +1,4 @@
-//! Deletes an object, or marks it for deletion. A pod is marked first even if it goes at once.
+//! Deletes an object, or marks it for deletion. A pod is marked first, even if it is removed immediately.
 
 use squall_api::error::Reason;
 use squall_api::{Error, Kind, Object};
@@ -19,12 +19,12 @@ impl Registry {
         version: &str,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        // A mark changes no fields of the caller's own.
+        // Marking for deletion does not change field ownership.
         let noted = WriteOptions { ownership: Ownership::Noted, ..options.clone() };
         let marked = self.mark_first(resource, delete, version, &noted).await?;
         let uid = marked.as_ref().map_or(&delete.uid, |marked| &marked.meta().uid).clone();
         let delete = &DeleteOptions { uid, ..delete.clone() };
-        // The mark has changed the version that was asked for.
+        // Marking has already checked and changed the resource version.
         let version = if marked.is_some() { "" } else { version };
         let job = Job { resource, options: &noted, start: Start::MostRecent, version };
         let deleted = self.change(&job, |old, moment| {
@@ -33,7 +33,8 @@ impl Registry {
         });
         let is_missed = |error: &Error| error.is(Reason::NotFound) || error.is(Reason::Conflict);
         let Changed { object, removed } = match (deleted.await, marked) {
-            // Whoever saw the mark was faster, such as the pod's kubelet. Its successor may have the name already.
+            // Another client, such as the kubelet, saw the mark and removed the pod first. A new pod may already have
+            // its name.
             (Err(error), Some(object)) if is_missed(&error) && !self.holds(resource, &object)? => {
                 Changed { object, removed: true }
             }
@@ -42,14 +43,14 @@ impl Registry {
         Ok(Reply { deleted: removed, ..Reply::of(&object, Vec::new()) })
     }
 
-    /// Whether this member has the object, and not another one of its name.
+    /// Returns whether this member's state has the object with the same UID.
     fn holds(&self, resource: &ResourceRef, object: &Object) -> Result<bool, Error> {
         let state = self.member().view().state();
         let stored = state.get(&resource.key()?).map(|entry| decode_stored(resource, entry)).transpose()?;
         Ok(stored.is_some_and(|stored| stored.meta().uid == object.meta().uid))
     }
 
-    /// Marks a pod that a delete removes at once, as far as this member knows, and returns it.
+    /// Marks a pod for deletion and returns it, if local state shows that the delete would remove it immediately.
     async fn mark_first(
         &self,
         resource: &ResourceRef,
@@ -59,7 +60,7 @@ impl Registry {
     ) -> Result<Option<Object>, Error> {
         let state = self.member().view().state();
         let Some(entry) = state.get(&resource.key()?).filter(|_| resource.kind == Kind::Pod) else { return Ok(None) };
-        // This member may be behind, so it refuses nothing here. The deletion below does.
+        // Local state may be stale, so ignore errors here. The delete itself reports them.
         let seen = admission::marked_first(&decode_stored(Kind::Pod, entry)?, delete, self.now());
         if !matches!(seen, Ok(Some(_))) {
             return Ok(None);
@@ -74,7 +75,7 @@ impl Registry {
     }
 }
 
-/// Derives the ID of the change that marks an object. Its removal has that of the request.
+/// Derives the request ID of the write that marks an object. The removal uses the original ID.
 fn id_of_mark(mut id: RequestId) -> RequestId {
     if let Some(last) = id.last_mut() {
         *last ^= 2;
@@ -82,7 +83,7 @@ fn id_of_mark(mut id: RequestId) -> RequestId {
     id
 }
 
-/// The fate of an object that is to be deleted.
+/// Maps a deletion decision to the action on the object.
 fn fate_of(deletion: Deletion) -> Fate {
     match deletion {
         Deletion::Nothing => Fate::Keep,

@@ -1,4 +1,5 @@
-//! Custom kinds come into use, and go with their objects: the leader settles each definition as `admission::settle` decides.
+//! The leader reconciles each CRD as `admission::reconcile_definition` decides: it establishes new CRDs, and deletes
+//! the objects of deleted CRDs.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -17,21 +18,21 @@ use crate::keys;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::{Revision, State};
 
-/// How long to wait for objects that something else holds.
+/// The retry interval while a CRD has unfinished work, such as objects with finalizers.
 const PAUSE: Duration = Duration::from_secs(1);
 
 /// The definitions by name, each with the revision at which it was read.
 type Definitions = BTreeMap<String, (Revision, Box<CustomResourceDefinition>)>;
 
-/// Kubernetes: the apiserver owns what it writes into a status.
+/// Returns the write options for status updates. As in Kubernetes, the field manager is `kube-apiserver`.
 fn by_server() -> WriteOptions {
     let field_manager = "kube-apiserver".to_owned();
     WriteOptions { caller: Caller::server(), field_manager, ..WriteOptions::default() }
 }
 
 impl Registry {
-    /// Settles the definitions whenever one has changed, as long as this member leads. A new leader goes on with what its
-    /// predecessor has left.
+    /// Reconciles the CRDs whenever one changes, while this member is the leader. A new leader resumes its
+    /// predecessor's unfinished work.
     pub async fn keep_definitions(&self) -> Infallible {
         let mut changes = self.member().view().watch_collection(&keys::collection(Kind::CustomResourceDefinition, ""));
         let mut known = Definitions::new();
@@ -48,7 +49,7 @@ impl Registry {
         }
     }
 
-    /// Settles every definition. Returns whether only a change of one could leave more to do.
+    /// Reconciles every CRD. Returns whether no work remains until a CRD changes.
     async fn settle_definitions(&self, known: &mut Definitions) -> bool {
         let state = self.member().view().state();
         read(&state, known);
@@ -57,7 +58,7 @@ impl Registry {
         let mut is_done = true;
         for name in names {
             is_done &= self.settle_one(&state, known, &name).await.unwrap_or_else(|error| {
-                tracing::warn!(name, %error, "could not settle a custom kind yet; retrying");
+                tracing::warn!(name, %error, "failed to reconcile CRD; retrying");
                 false
             });
         }
@@ -80,20 +81,20 @@ impl Registry {
         let decoded = Decoded { object: settled.clone().into(), warnings: Vec::new() };
         let revision = *revision;
         match self.update(&resource, decoded, &by_server()).await {
-            // The next one must know which names this one has been given.
+            // Update the cache, so that the next CRD sees which names were accepted for this one.
             Ok(_) => drop(known.insert(name.to_owned(), (revision, Box::new(settled)))),
-            // It has changed meanwhile, and will be looked at again because of that.
+            // The CRD changed concurrently, which triggers another pass.
             Err(error) if error.is(Reason::Conflict) || error.is(Reason::NotFound) => {}
             Err(error) => return Err(error),
         }
         Ok(!has_objects)
     }
 
-    /// Deletes the objects of a kind. Returns whether some are still there, because something holds them.
+    /// Deletes the objects of a custom kind. Returns whether any remain, for example because of finalizers.
     async fn remove_objects(&self, state: &State, definition: &CustomResourceDefinition) -> Result<bool, Error> {
         let (group, plural) = (&definition.spec.group, &definition.spec.names.plural);
         let Some(version) = self.definition(state, group, plural).and_then(|known| known.storage().cloned()) else {
-            return Err(Error::internal("its objects cannot be read"));
+            return Err(Error::internal("cannot read the objects of the CRD"));
         };
         let all = ResourceRef::collection(Kind::Custom(version.kind()), "");
         let all = ResourceRef { version: Some(version), ..all };
@@ -112,7 +113,7 @@ impl Registry {
     }
 }
 
-/// Brings the known definitions to a state. Only those that have changed are decoded; one that cannot be read stays as it is.
+/// Updates the cached CRDs from `state`. Only changed CRDs are decoded, and undecodable ones are skipped.
 fn read(state: &State, known: &mut Definitions) {
     let mut before = std::mem::take(known);
     let prefix = keys::collection(Kind::CustomResourceDefinition, "");

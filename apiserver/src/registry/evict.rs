@@ -1,7 +1,7 @@
-//! Evictions: a pod is removed if its disruption budget allows it.
+//! Evictions: a pod is deleted if its PodDisruptionBudget allows it.
 //!
-//! The pod first gets a condition that says why it goes. In the same transaction, its budget is charged, so that two
-//! evictions cannot use up the same remainder. Then the pod is deleted.
+//! The pod first gets a `DisruptionTarget` condition. The budget is charged in the same transaction, so that two
+//! evictions cannot use the same allowed disruption. Then the pod is deleted.
 
 use squall_api::core::v1::{Pod, PodCondition};
 use squall_api::disruption::{self, is_for};
@@ -21,8 +21,8 @@ const TARGET: &str = "DisruptionTarget";
 const REASON: &str = "EvictionByEvictionAPI";
 
 impl Registry {
-    /// Evicts a pod, unless its budget forbids it. It must have this resource version; an empty one stands for any.
-    /// Returns the pod as it was before its deletion.
+    /// Evicts a pod unless its budget forbids it. A non-empty `version` is a resource version precondition. Returns the
+    /// pod as it was before its deletion.
     pub async fn evict(
         &self,
         resource: &ResourceRef,
@@ -30,13 +30,13 @@ impl Registry {
         version: &str,
         options: &WriteOptions,
     ) -> Result<Reply, Error> {
-        // A mark changes no fields of the caller's own.
+        // Adding the condition does not change field ownership.
         let noted = WriteOptions { ownership: Ownership::Noted, ..options.clone() };
         let first = WriteOptions { request_id: options.request_id.map(first_id), ..noted.clone() };
         let job = Job { resource, options: &first, start: Start::MostRecent, version };
         let announced = self.change(&job, |old, moment| announce(stored(old, resource)?, how, moment)).await?.object;
         if !is_announced(&announced) {
-            // The request is repeated, and another pod has taken the name.
+            // This is a retried request, and a different pod now has the name.
             return Err(Error::not_found(Kind::Pod, &resource.name));
         }
         let how = DeleteOptions { uid: announced.meta().uid.clone(), ..how.clone() };
@@ -45,7 +45,7 @@ impl Registry {
     }
 }
 
-/// Derives the ID of the first of the two changes. The second has that of the request.
+/// Derives the request ID of the first write. The deletion uses the original ID.
 fn first_id(mut id: RequestId) -> RequestId {
     if let Some(last) = id.last_mut() {
         *last ^= 1;
@@ -58,10 +58,10 @@ fn is_announced(pod: &Object) -> bool {
     pod_condition(pod, TARGET).is_some_and(|condition| condition.reason == REASON)
 }
 
-/// Decides the first change of an eviction.
+/// Decides the first write of an eviction: adds the condition and charges the budget.
 fn announce(object: &Object, how: &DeleteOptions, moment: &Moment) -> Result<Decided, Error> {
     let Object::Pod(pod) = object else { return Err(Error::not_found(Kind::Pod, &object.meta().name)) };
-    // The deletion is checked first: one that fails must not use up the budget.
+    // Check the deletion first, so that a failing delete does not use up the budget.
     admission::delete(object, how, moment.now)?;
     let beside = charged_budget(pod, moment)?.into_iter().collect();
     let mut announced = pod.as_ref().clone();
@@ -76,9 +76,9 @@ fn announce(object: &Object, how: &DeleteOptions, moment: &Moment) -> Result<Dec
     Ok(Decided { fate: Fate::Store(Box::new(announced.into())), beside })
 }
 
-/// The budget of a pod before and after the eviction; `None` if the eviction costs nothing.
+/// Returns the pod's budget before and after the eviction, or `None` if no budget is charged.
 fn charged_budget(pod: &Pod, moment: &Moment) -> Result<Option<(Object, Object)>, Error> {
-    // Kubernetes: a pod that is pending, has ended or is being deleted does not count.
+    // Kubernetes: pending, terminal and terminating pods do not count against a budget.
     if !is_pod_active(pod) || pod.status.phase == "Pending" {
         return Ok(None);
     }

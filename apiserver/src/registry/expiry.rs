@@ -1,5 +1,5 @@
-//! Events expire. Kubernetes gives each one a lease of an hour (`--event-ttl`); here the leader removes those that are
-//! older, so that all members forget them at the same revision.
+//! Event expiry. Kubernetes gives each Event an etcd lease of one hour (`--event-ttl`). Here the leader deletes older
+//! events, so that all members remove them at the same revision.
 
 use futures_util::future::join_all;
 use jiff::{SignedDuration, Timestamp};
@@ -16,13 +16,13 @@ use crate::keys;
 use crate::request::WriteOptions;
 use crate::store::{Revision, State};
 
-/// Kubernetes: how long an event is kept after it was seen last.
+/// How long an event is kept after it was last seen, as in Kubernetes.
 const LIFETIME: SignedDuration = SignedDuration::from_hours(1);
-/// Number of events to look at before anything else gets its turn.
+/// The number of events to scan before yielding to other work.
 const STEP: usize = 500;
 
 impl Registry {
-    /// Removes expired events, if this member leads. Returns how many.
+    /// Removes expired events if this member is the leader. Returns the number removed.
     pub async fn expire_events(&self, now: Timestamp) -> Result<usize, Error> {
         let mut removed = 0_usize;
         if !self.leads() {
@@ -36,13 +36,13 @@ impl Registry {
                 removed = removed.saturating_add(usize::from(outcome?));
             }
             start = next;
-            // Everything else comes in between.
+            // Yield to other work.
             drop(turn().await);
         }
         Ok(removed)
     }
 
-    /// Removes an event. Returns whether it was still as it was read: one that was seen again meanwhile stays.
+    /// Removes an event unless it was updated after it was read. Returns whether it was removed.
     async fn expire(&self, Expired { key, event, revision }: Expired) -> Result<bool, Error> {
         let change = Draft { compares: vec![at(&key, revision)], writes: removal(&key, &event) };
         let id = Uuid::new_v4().into_bytes();
@@ -55,11 +55,11 @@ impl Registry {
 struct Expired {
     key: String,
     event: Object,
-    /// Revision at which it was read.
+    /// The revision at which the event was read.
     revision: Revision,
 }
 
-/// Looks at the next events from a key on. Returns those that have expired and where to go on, or `None` at the end.
+/// Scans one batch of events from key `start`. Returns the expired events and the next start key, or `None` at the end.
 fn step(state: &State, start: &str, now: Timestamp) -> Option<(Vec<Expired>, String)> {
     let events = keys::collection(Kind::Event, "");
     let (mut expired, mut last) = (Vec::new(), None);
@@ -76,8 +76,8 @@ fn step(state: &State, start: &str, now: Timestamp) -> Option<(Vec<Expired>, Str
     last.map(|last| (expired, format!("{last}\0")))
 }
 
-/// Whether an event is too old. Its author says when it was seen; a clock that is ahead by more than an hour counts for
-/// nothing.
+/// Returns whether an event has expired. The event's source reports when it was last seen, so timestamps more than an
+/// hour in the future are ignored.
 fn has_expired(event: &Event, now: Timestamp) -> bool {
     let created = event.metadata.creation_timestamp.timestamp();
     let series = event.series.as_ref().map(|series| series.last_observed_time.timestamp());
@@ -105,7 +105,7 @@ mod tests {
             (1_000, 1_000, 4_601, true),
             (1_000, 4_000, 7_600, false),
             (1_000, 4_000, 7_601, true),
-            // Authors whose clocks are ahead by some seconds and by days.
+            // Sources whose clocks are ahead by seconds and by days.
             (1_000, 9_010, 9_000, false),
             (1_000, 1_000_000, 4_601, true),
             (1_000, -1_000_000, 4_600, false),

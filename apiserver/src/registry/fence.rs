@@ -1,4 +1,4 @@
-//! Fences: an elected leader's write succeeds only until someone else is elected.
+//! Fencing: an elected leader's writes only succeed until another leader is elected.
 
 use bytes::Bytes;
 use squall_api::Object;
@@ -13,14 +13,14 @@ fn of(object: &Object) -> Option<Election> {
     (lease.metadata.namespace != "kube-node-lease").then(|| election(lease))
 }
 
-/// Records the election that an object stands for, if it stands for another one than before. A renewal does not.
+/// Returns the write that records a Lease's election, if the election changed. A renewal is not a new election.
 pub(super) fn put(old: Option<&Object>, new: &Object) -> Option<Write> {
     of(new)
         .filter(|won| old.and_then(of).as_ref() != Some(won))
         .map(|won| Write { key: key(&won), value: Some(value(&won)) })
 }
 
-/// Requires that the election is the latest one.
+/// Returns the comparison that requires `current` to be the latest election.
 pub(super) fn holds(won: &Election) -> Compare {
     Compare { key: key(won), target: Target::Value(value(won)) }
 }

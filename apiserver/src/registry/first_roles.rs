@@ -1,5 +1,4 @@
-//! The roles that every cluster begins with, as in Kubernetes: cluster-admin, and admin, edit and view, which join the rules
-//! of all roles that say so by a label.
+//! The default ClusterRoles, as in Kubernetes: cluster-admin, and the aggregated roles admin, edit and view.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +7,13 @@ use squall_api::rbac::v1::{AggregationRule, ClusterRole, ClusterRoleBinding, Pol
 use squall_api::{Object, metrics};
 
 const GROUP: &str = "rbac.authorization.k8s.io";
-/// The name of the binding of administrators.
+/// The name of the ClusterRoleBinding for administrators.
 pub(super) const ADMINISTRATORS: &str = "cluster-admin";
 const READ: &[&str] = &["get", "list", "watch"];
 const WRITE: &[&str] = &["create", "delete", "deletecollection", "patch", "update"];
 const BOTH: &[&str] = &["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
 
-/// Returns the first roles.
+/// Returns the default ClusterRoles.
 pub(super) fn first_roles() -> Vec<Object> {
     let admin = ClusterRole {
         rules: vec![
@@ -25,7 +24,7 @@ pub(super) fn first_roles() -> Vec<Object> {
     };
     let mut roles = vec![
         admin,
-        // Each is a part of the next, and so are those that an operator adds.
+        // view aggregates into edit, and edit into admin. Operators can add further roles by label.
         aggregating("admin", None),
         aggregating("edit", Some("admin")),
         aggregating("view", Some("edit")),
@@ -36,7 +35,7 @@ pub(super) fn first_roles() -> Vec<Object> {
             .into_iter()
             .map(|(part, rules)| ClusterRole { rules, ..named(&format!("system:aggregate-to-{part}"), Some(part)) }),
     );
-    // That of the metrics server.
+    // The role that metrics-server installs.
     let reader = named("system:aggregated-metrics-reader", Some("view"));
     roles.push(ClusterRole { rules: vec![rule(READ, &[metrics::GROUP], &["pods", "nodes"])], ..reader });
     roles.into_iter().map(Object::from).collect()
@@ -54,7 +53,7 @@ fn label(part: &str) -> BTreeMap<String, String> {
     [(format!("{GROUP}/aggregate-to-{part}"), "true".to_owned())].into()
 }
 
-/// A role without rules, which another one joins.
+/// Returns a role without rules, optionally labelled to aggregate into another role.
 fn named(name: &str, joined_by: Option<&str>) -> ClusterRole {
     let mut metadata = ObjectMeta { name: name.to_owned(), ..ObjectMeta::default() };
     metadata.labels = joined_by.map(label).unwrap_or_default();
@@ -173,7 +172,7 @@ fn view_rules() -> Vec<PolicyRule> {
     ]
 }
 
-/// Returns the binding that gives administrators every right.
+/// Returns the binding of `system:masters` to cluster-admin.
 pub(super) fn administrators() -> ClusterRoleBinding {
     let ClusterRole { metadata, .. } = named(ADMINISTRATORS, None);
     ClusterRoleBinding {

@@ -33,7 +33,8 @@ pub struct VersionOptions<'a> {
 }
 
 impl VersionOptions<'_> {
-    /// Kubernetes: a watch that starts at no certain revision begins with all objects (`SetListOptionsDefaults`).
+    /// Applies the defaults for a watch. Kubernetes: a watch without a specific revision starts with all objects
+    /// (`SetListOptionsDefaults`).
     fn of_watch(self) -> Self {
         match (self.version, self.matching, self.send_initial_events) {
             ("" | "0", "", None) => Self { matching: NOT_OLDER, send_initial_events: Some(true), ..self },
@@ -46,7 +47,7 @@ const EXACT: &str = "Exact";
 const NOT_OLDER: &str = "NotOlderThan";
 
 impl Freshness {
-    /// For one object: empty means the most recent, "0" means any.
+    /// Returns the freshness for a get: an empty version means the most recent, and "0" means any.
     pub fn of_get(version: &str) -> Result<Self, Error> {
         match version {
             "" => Ok(Self::MostRecent),
@@ -55,13 +56,14 @@ impl Freshness {
         }
     }
 
-    /// For the first page of a list; a limit of 0 means none.
+    /// Returns the freshness for the first page of a list. A limit of 0 means no limit.
     pub fn of_list(options: &VersionOptions<'_>, limit: usize) -> Result<Self, Error> {
         refuse(list_errors(options))?;
         match (options.version, options.matching) {
             ("" | "0", _) => Self::of_get(options.version),
             (text, EXACT) => parse_resource_version(text).map(Self::Exact),
-            // Kubernetes: the first page of a limited list is of exactly this revision, as the next pages will be.
+            // Kubernetes: the first page of a paginated list is served at exactly this revision, like the following
+            // pages.
             (text, "") if limit > 0 => parse_resource_version(text).map(Self::Exact),
             (text, _) => Self::of_get(text),
         }

@@ -1,4 +1,4 @@
-//! The stored roles and bindings, read anew only when one of them has changed.
+//! A cache of the stored roles and bindings, rebuilt only when one of them changes.
 
 use std::sync::Arc;
 
@@ -13,17 +13,17 @@ use crate::store::{Revision, State};
 
 const KINDS: [Kind; 4] = [Kind::Role, Kind::RoleBinding, Kind::ClusterRole, Kind::ClusterRoleBinding];
 
-/// How many objects there are of each kind, and their newest revision: a change of any changes one of the two.
+/// The object count and newest revision of each RBAC kind. Any change to an RBAC object changes one of the two.
 type Fingerprint = [(usize, u64); 4];
 
-/// The grants of the last state that was asked.
+/// The grants of the most recently queried state.
 struct Last {
     revision: Revision,
     fingerprint: Fingerprint,
     grants: Arc<Grants>,
 }
 
-/// The grants as they were last read.
+/// The cached grants.
 #[derive(Default)]
 pub(super) struct Known(Mutex<Option<Last>>);
 
@@ -32,17 +32,17 @@ impl Known {
         self.0.lock()
     }
 
-    /// The grants at a revision, if they were read there.
+    /// Returns the cached grants if they are for this revision.
     fn at(&self, revision: Revision) -> Option<Arc<Grants>> {
         self.last().as_ref().filter(|last| last.revision == revision).map(|last| last.grants.clone())
     }
 
-    /// The same grants, if nothing else has changed than other objects.
+    /// Returns the cached grants if no RBAC object has changed.
     fn of(&self, fingerprint: &Fingerprint) -> Option<Arc<Grants>> {
         self.last().as_ref().filter(|last| last.fingerprint == *fingerprint).map(|last| last.grants.clone())
     }
 
-    /// Remembers the grants, unless another request has read newer ones.
+    /// Caches the grants, unless another request has cached newer ones.
     fn note(&self, read: Last) {
         let mut last = self.last();
         if last.as_ref().is_none_or(|last| last.revision <= read.revision) {
@@ -52,7 +52,7 @@ impl Known {
 }
 
 impl Registry {
-    /// Returns the stored roles and bindings, as far as this member knows them.
+    /// Returns the stored roles and bindings from this member's local state.
     #[must_use]
     pub fn grants(&self) -> Arc<Grants> {
         let state = self.member().view().state();
@@ -61,19 +61,20 @@ impl Registry {
             return grants;
         }
         let fingerprint = KINDS.map(|kind| fingerprint_of(&state, kind));
-        // Nobody waits while they are read.
+        // Rebuild without holding the lock.
         let grants = known.of(&fingerprint).unwrap_or_else(|| Arc::new(read(&state)));
         known.note(Last { revision: state.revision(), fingerprint, grants: grants.clone() });
         grants
     }
 
-    /// Returns the reason why a caller may perform an action; `None` if they may not.
+    /// Returns the reason why a caller may perform an action, or `None` if it is denied.
     #[must_use]
     pub fn permitting(&self, caller: &Caller, action: &Action<'_>) -> Option<String> {
         permitting(caller, action).or_else(|| self.grants().permitting(caller, action))
     }
 
-    /// Waits until this member knows every role that a write of this kind is judged by.
+    /// Waits until this member has the most recent RBAC objects, if `kind` is an RBAC kind. The escalation check needs
+    /// them.
     pub async fn know_roles(&self, kind: Kind) -> Result<(), Error> {
         if KINDS.contains(&kind) {
             self.state(Freshness::MostRecent).await?;
@@ -81,7 +82,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Refuses a role or a binding that gives what the caller does not have.
+    /// Rejects a role or binding that grants permissions that the caller does not hold.
     pub(super) fn refuse_escalation(&self, caller: &Caller, old: Option<&Object>, new: &Object) -> Result<(), Error> {
         if !KINDS.contains(&new.kind()) {
             return Ok(());
@@ -108,7 +109,7 @@ fn read(state: &State) -> Grants {
                 Ok(Object::RoleBinding(binding)) => grants.add_binding(&binding),
                 Ok(Object::ClusterRoleBinding(binding)) => grants.add_cluster_binding(&binding),
                 Ok(_) => {}
-                // It gives nothing to anybody.
+                // An undecodable object grants nothing.
                 Err(error) => tracing::error!(%error, key, "a role or a binding cannot be read"),
             }
         }

@@ -1,11 +1,13 @@
-//! The calls of the API, for gRPC and REST alike: reads and writes with the store's guarantees.
+//! The API's reads and writes on top of the store, shared by gRPC and REST.
 //!
-//! `read` serves gets and lists (`freshness` selects the state, `page` the start of the next page). Every change goes
-//! through the loop in `change`: read, decide, charge, write, retry. `write`, `delete` and `evict` are the verbs, as pure decisions.
-//! `ownership` records who wrote a field, `service` adds the claims of services, and `quota` the cost. `grants` are the
-//! stored roles, `definitions` the custom kinds, which `establishing` brings into use. `transaction` is
-//! what the store executes: `fence` lets only elected leaders write, and `repeated` answers repeated requests.
-//! Among the `chores`, `bootstrap` creates the initial objects, and `contact` detects a lost quorum.
+//! `read` serves gets and lists: `freshness` selects the state, and `page` encodes continue tokens. Every write goes
+//! through the loop in `change`: read, decide, charge quota, write, retry. `write`, `delete` and `evict` supply each
+//! verb's pure decision. `ownership` updates `managedFields`, `service` claims IPs and node ports, and `quota` charges
+//! quotas. `grants` caches the stored RBAC objects, `definitions` caches CRDs, and `establishing` reconciles them.
+//!
+//! `transaction` builds what the store executes: `fence` lets only elected leaders write, and `dedup` detects retried
+//! requests. The `background` tasks include `bootstrap`, which creates the initial objects, and `contact`, which
+//! detects a lost quorum.
 
 mod accounts;
 mod bootstrap;
@@ -70,16 +72,16 @@ const DEADLINE: Duration = Duration::from_secs(10);
 /// How long to wait for a revision that this member has not reached yet.
 const REVISION_PATIENCE: Duration = Duration::from_secs(3);
 
-/// Converts an object to another version of its kind. The registry itself calls no services.
+/// Converts an object to another version of its kind. It is a callback because the registry itself calls no webhooks.
 pub type Converter = fn(Registry, Object, Served) -> BoxFuture<'static, Result<Object, Error>>;
 
 /// The objects of a cluster, as one member serves them. Clones share the same objects.
 #[derive(Clone)]
 pub struct Registry {
     inner: Arc<Inner>,
-    /// Where heavy writes run.
+    /// The runtime for heavy writes.
     heavy: Option<Handle>,
-    /// The key of service accounts' tokens, if there is one.
+    /// The signing key for service account tokens, if configured.
     tokens: Option<Arc<Tokens>>,
     journal: Option<Arc<Journal>>,
     converter: Option<Converter>,
@@ -92,13 +94,13 @@ struct Inner {
     network: Arc<dyn Network>,
     service_range: Range,
     clock: Clock,
-    /// The cluster's CA (PEM), which every namespace has in a config map.
+    /// The cluster's CA (PEM), which is published in a ConfigMap in every namespace.
     ca: Option<String>,
-    /// Whether every initial object has been seen.
+    /// Whether all initial objects are known to have been created.
     begun: AtomicBool,
-    /// Whether this member has seen to it that there is a class of storage.
+    /// Whether this member has already ensured that a StorageClass exists.
     has_storage: AtomicBool,
-    /// Whether this member has seen everything from before its start.
+    /// Whether this member has applied everything that was committed before it started.
     is_caught_up: AtomicBool,
     quota_turn: quota::Turn,
     grants: grants::Known,
@@ -143,13 +145,13 @@ impl Registry {
         }
     }
 
-    /// Sets where heavy writes run.
+    /// Sets the runtime for heavy writes.
     #[must_use]
     pub fn with_heavy_thread(self, heavy: Option<Handle>) -> Self {
         Self { heavy, ..self }
     }
 
-    /// Sets the key of service accounts' tokens.
+    /// Sets the signing key for service account tokens.
     #[must_use]
     pub fn with_tokens(self, tokens: Option<Tokens>) -> Self {
         Self { tokens: tokens.map(Arc::new), ..self }
@@ -161,26 +163,26 @@ impl Registry {
         Self { journal, ..self }
     }
 
-    /// Sets what converts custom objects that are stored in an earlier version.
+    /// Sets the converter for custom objects that are stored in an older version.
     #[must_use]
     pub fn with_converter(self, converter: Converter) -> Self {
         Self { converter: Some(converter), ..self }
     }
 
-    /// Sets whether every write is refused.
+    /// Sets whether all writes are rejected.
     #[must_use]
     pub fn read_only(self, is_read_only: bool) -> Self {
         Self { is_read_only, ..self }
     }
 
-    /// Sets whether a cluster gets no more than what Kubernetes' apiserver creates alone. Whoever tests a controller counts
-    /// the objects of a namespace, and has no accounts for its pods.
+    /// Sets whether to create only what kube-apiserver creates without controllers. Controller tests count the objects
+    /// in a namespace, and create pods without service accounts.
     #[must_use]
     pub fn bare(self, is_bare: bool) -> Self {
         Self { is_bare, ..self }
     }
 
-    /// Whether every write is refused.
+    /// Returns whether all writes are rejected.
     #[must_use]
     pub fn is_read_only(&self) -> bool {
         self.is_read_only
@@ -192,7 +194,7 @@ impl Registry {
         self.journal.as_ref()
     }
 
-    /// Whether an address may be a pod's of this cluster.
+    /// Returns whether an address can be a pod IP in this cluster.
     #[must_use]
     pub fn may_be_pod(&self, address: Ipv4Addr) -> bool {
         self.inner.service_range.may_be_pod(address)
@@ -204,8 +206,8 @@ impl Registry {
         self.heavy.as_ref()
     }
 
-    /// Returns the thread for a write with a body of this length; `None` if this one will do. A small patch of a large
-    /// object is heavy, too.
+    /// Returns the heavy-write runtime for a write with a body of `bytes`, or `None` to use the current thread. A small
+    /// patch of a large object is also heavy.
     #[must_use]
     pub fn heavy_thread(&self, resource: &ResourceRef, bytes: usize) -> Option<&Handle> {
         let heavy = self.heavy.as_ref()?;

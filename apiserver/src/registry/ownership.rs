@@ -1,4 +1,4 @@
-//! The owner of the fields that a write changes.
+//! Updates `managedFields` for the fields that a write changes.
 
 use jiff::Timestamp;
 use squall_api::metav1::v1::Time;
@@ -6,7 +6,7 @@ use squall_api::{Object, apply};
 
 use crate::request::{Ownership, ResourceRef, WriteOptions};
 
-/// Records the owner of the written fields, unless that has been done.
+/// Records the field manager as the owner of the changed fields, unless ownership is already recorded.
 pub(super) fn note_owner(
     old: Option<&Object>,
     new: &mut Object,

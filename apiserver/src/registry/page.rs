@@ -1,4 +1,4 @@
-//! Pages of lists: the next page starts at an opaque token of a revision and a key.
+//! List pagination. A continue token is an opaque encoding of a revision and a key.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -17,20 +17,20 @@ pub struct Continuation {
     rv: Revision,
     /// First remaining key, without the prefix of its collection.
     start: String,
-    /// Number of remaining objects: to count them for each page would make a list quadratic.
+    /// The number of remaining objects. Counting them for each page would make a list quadratic.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     left: Option<usize>,
 }
 
 impl Continuation {
-    /// Creates the start after the object with this key, in a list of this revision.
+    /// Creates a continuation after `key`, in a list at `revision`.
     #[must_use]
     pub fn after(key: &str, revision: Revision) -> Self {
-        // The smallest key that is greater.
+        // The smallest key that is greater than `key`.
         Self { v: VERSION.to_owned(), rv: revision, start: format!("{key}\0"), left: None }
     }
 
-    /// Returns the same start, after which so many objects remain.
+    /// Sets the number of remaining objects.
     #[must_use]
     pub fn leaving(self, left: Option<usize>) -> Self {
         Self { left, ..self }
@@ -42,7 +42,7 @@ impl Continuation {
         self.left
     }
 
-    /// Returns the same start in the most recent state at the time of the request.
+    /// Returns a continuation at the same key, in the most recent state instead of the original revision.
     #[must_use]
     pub fn inconsistent(&self) -> Self {
         Self { rv: 0, left: None, ..self.clone() }
@@ -60,13 +60,13 @@ impl Continuation {
         &self.start
     }
 
-    /// Encodes the start as a token.
+    /// Encodes the continuation as a token.
     #[must_use]
     pub fn token(&self) -> String {
         URL_SAFE_NO_PAD.encode(serde_json::to_vec(self).unwrap_or_default())
     }
 
-    /// Parses a token from this server or another one of the cluster.
+    /// Parses a token issued by any member of the cluster.
     pub fn parse(token: &str) -> Result<Self, Error> {
         let invalid = |problem: &str| Error::bad_request(format!("continue key is not valid: {problem}"));
         let bytes = URL_SAFE_NO_PAD.decode(token).map_err(|error| invalid(&error.to_string()))?;

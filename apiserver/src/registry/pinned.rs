@@ -1,5 +1,6 @@
-//! The states of long lists between two of their pages. A large cluster changes more while such a list is read than the history
-//! keeps, and the next page would be refused with 410. A state shares all that has not changed since with the present one.
+//! Pins the state of a large paginated list between its pages. In a large cluster, the history may move past the list's
+//! revision while the list is being read, and the next page would fail with 410. A pinned state shares all unchanged
+//! data with the current state.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,19 +11,19 @@ use tokio::time::Instant;
 
 use crate::store::{Revision, State};
 
-/// Number of keys from which on a state is pinned. A list of fewer is over long before the history has moved on.
+/// The minimum number of keys for a state to be pinned. Smaller lists finish long before their revision is compacted.
 const LARGE: usize = 5_000;
-/// Maximum number of states. The one that was read longest ago makes room.
+/// The maximum number of pinned states. The least recently used one is evicted.
 const MOST: usize = 4;
-/// How long a state is kept after its first page. Kubernetes compacts its history as often.
+/// How long a state stays pinned after its first page. This matches Kubernetes' compaction interval.
 const KEPT: Duration = Duration::from_secs(300);
 
-/// The pinned states, each with the time of its first page. The one that was read last is last.
+/// The pinned states with the time of their first page, least recently used first.
 #[derive(Default)]
 pub struct Pinned(Mutex<VecDeque<(Arc<State>, Instant)>>);
 
 impl Pinned {
-    /// Keeps a state of which a further page will be asked for.
+    /// Pins a state for a list that has more pages.
     pub fn pin(&self, state: &Arc<State>, now: Instant) {
         if state.len() < LARGE {
             return;
@@ -41,7 +42,7 @@ impl Pinned {
         self.0.lock().iter().map(|(state, _)| state).find(|state| state.revision() == revision).cloned()
     }
 
-    /// Drops the states that have been kept long enough.
+    /// Drops the states that have been pinned for [`PIN_TTL`].
     pub fn expire(&self, now: Instant) {
         self.0.lock().retain(|(_, since)| now.saturating_duration_since(*since) < KEPT);
     }

@@ -1,8 +1,8 @@
 //! Charges a change to the quotas of its namespace, in the transaction that writes it.
 //!
-//! The transaction succeeds only if the quotas are still those that were charged, so that two changes cannot use up the
-//! same remainder. One case escapes that: an object written while its namespace gets its first quota. The leader
-//! therefore recounts periodically.
+//! The transaction only succeeds if the quotas are unchanged, so two writes cannot consume the same remaining quota.
+//! One case is missed: an object written while its namespace gets its first quota. The leader therefore recounts
+//! periodically.
 
 use std::sync::Arc;
 
@@ -20,7 +20,8 @@ use crate::keys;
 use crate::request::{ResourceRef, Subresource, WriteOptions};
 use crate::store::State;
 
-/// Serializes the changes that quotas count. Otherwise all would compare the same quota, and only one could win.
+/// Serializes the writes that count against a quota. Otherwise they would all compare the same quota revision, and only
+/// one could succeed.
 pub(super) type Turn = Arc<Mutex<()>>;
 
 /// The charges of a change.
@@ -48,8 +49,8 @@ impl Charges {
 }
 
 impl Registry {
-    /// Computes the charges of a change from `old` to `new`, or the error of a quota that refuses it. `try_number`
-    /// counts the attempts of a change: the first uses this member's own state.
+    /// Computes the charges of a change from `old` to `new`, or fails if a quota rejects it. `try_number` counts the
+    /// attempts of the change; the first attempt uses this member's local state.
     pub(super) async fn charge(
         &self,
         old: Option<&Object>,
@@ -58,12 +59,12 @@ impl Registry {
     ) -> Result<Charges, Error> {
         let now = self.now();
         let own = || charges(&self.member().view().state(), old, new, now);
-        // Most changes cost nothing and wait for nothing.
+        // Most changes affect no quota and need not take the lock.
         if matches!(own(), Ok(quotas) if quotas.is_empty()) {
             return Ok(Charges { quotas: Vec::new(), _turn: None });
         }
         let turn = Some(self.inner.quota_turn.clone().lock_owned().await);
-        // This member's own state may accept the change. Only the most recent state may refuse it.
+        // Local state may accept the change, but only the most recent state may reject it.
         if let (0, Ok(quotas)) = (try_number, own()) {
             return Ok(Charges { quotas, _turn: turn });
         }
@@ -71,7 +72,7 @@ impl Registry {
         Ok(Charges { quotas, _turn: turn })
     }
 
-    /// Counts a quota immediately if its limits are new.
+    /// Computes a ResourceQuota's status immediately if its spec is new or changed.
     pub(super) fn count_quota(&self, new: &mut Object, old: Option<&Object>) -> Result<(), Error> {
         let Object::ResourceQuota(quota) = new else { return Ok(()) };
         let itself = match old {
@@ -83,7 +84,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Recounts every quota, if this member leads.
+    /// Recounts every quota if this member is the leader.
     pub async fn keep_quotas(&self) -> Result<(), Error> {
         let status = self.member().status();
         if status.leader != Some(status.id) {
@@ -112,7 +113,7 @@ impl Registry {
         Ok(())
     }
 
-    /// Recounts the quota from the objects of its namespace, plus one that is not stored yet.
+    /// Recounts the quota from the objects in its namespace, plus `extra`, which is not stored yet.
     fn recounted(&self, quota: &ResourceQuota, and: Option<Object>) -> Result<ResourceQuota, Error> {
         let state = self.member().view().state();
         let definitions = self.definitions();

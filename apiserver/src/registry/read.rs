@@ -20,7 +20,7 @@ use crate::request::{ResourceRef, Served, Subresource};
 use crate::store::{Entry, Revision, State, Term};
 use crate::{keys, scan};
 
-/// Number of objects that a list looks at in one turn.
+/// The number of objects that a list scans before it yields.
 const TURN_ENTRIES: usize = 1_000;
 
 /// The objects of a collection that a request selects.
@@ -28,9 +28,9 @@ const TURN_ENTRIES: usize = 1_000;
 pub struct Selection {
     /// Kind of the selected objects.
     pub served: Served,
-    /// Name of their collection: `deployments.apps`.
+    /// The name of the collection, such as `deployments.apps`.
     collection: String,
-    /// Common prefix of their keys.
+    /// The common key prefix of the collection.
     pub prefix: String,
     labels: Selector,
     fields: FieldSelector,
@@ -97,7 +97,7 @@ impl Selection {
             && scan::version(value).is_ok_and(|version| version != self.served.kind.info().version)
     }
 
-    /// Returns the entries that may match, in order. The index excludes others where it can.
+    /// Returns the entries that may match, in key order. Uses the index to skip entries where possible.
     pub fn candidates<'a>(
         &'a self,
         state: &'a State,
@@ -140,7 +140,7 @@ pub struct ListOptions<'a> {
 /// The selected objects of a collection, as they are stored.
 #[derive(Debug)]
 pub struct Listing {
-    /// Kind of the objects, with the rules that they are read by.
+    /// The kind of the objects, with the schema used to read them.
     pub served: Served,
     /// Revision of the state that was read.
     pub revision: Revision,
@@ -157,7 +157,7 @@ impl Registry {
     pub async fn state(&self, freshness: Freshness) -> Result<Arc<State>, Error> {
         match freshness {
             Freshness::Any => Ok(self.member().view().state()),
-            // In a box: the state of this wait would make every request larger.
+            // Boxed so that this future does not enlarge the future of every request.
             freshness => Box::pin(self.fresh_state(freshness)).await,
         }
     }
@@ -181,7 +181,7 @@ impl Registry {
         else {
             return self.state(freshness).await;
         };
-        // The journal of a replay goes on after its state.
+        // In a replay, the journal continues past the store's revision.
         if self.is_read_only() && revision > self.member().view().state().revision() {
             return Self::past(journal, revision).await;
         }
@@ -248,7 +248,7 @@ impl Registry {
         let limit = if options.limit == 0 { usize::MAX } else { options.limit };
         let mut range = selection.candidates(&state, &start);
         let mut last = "";
-        // Only now: the state may have taken a quorum.
+        // Take a turn only now, because getting the state may have waited for a quorum.
         let (mut this_turn, mut looked_at) = (turn().await, 0usize);
         while let Some((key, entry)) = range.next() {
             looked_at = looked_at.saturating_add(1);
@@ -294,7 +294,7 @@ impl Registry {
         Ok(selection.labels.matches(&object.meta().labels) && selection.fields.matches(&object))
     }
 
-    /// Returns the state of a list, the key at which the list starts, and how many objects are left if that is known.
+    /// Returns the state to list, the start key, and the number of remaining objects if known.
     async fn list_state(
         &self,
         selection: &Selection,
@@ -329,7 +329,7 @@ mod tests {
     use squall_api::Kind;
     use squall_api::core::v1::Pod;
 
-    /// Returns the pod `number`, with labels and fields that depend on `of`.
+    /// Returns pod `number`, with labels and fields derived from `variant`.
     fn pod(number: usize, of: usize) -> Object {
         let mut pod = Pod::default();
         pod.metadata.name = format!("pod-{number}");

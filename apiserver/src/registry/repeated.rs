@@ -1,4 +1,5 @@
-//! Requests repeated after a lost answer: they are not executed again and get the same answer.
+//! Deduplicates requests that are retried after a lost response. They are not executed again, and get the same
+//! response.
 
 use squall_api::decode::Expected;
 use squall_api::{Error, Object};
@@ -8,7 +9,7 @@ use super::{Freshness, Registry, Reply, decode_stored};
 use crate::request::ResourceRef;
 use crate::store::{RequestId, State};
 
-/// Maximum number of attempts of a change if the object changes meanwhile, or a generated name is taken.
+/// The maximum number of attempts of a change, when the object changes concurrently or a generated name is taken.
 pub(super) const ATTEMPTS: usize = 8;
 
 /// One transaction of a request. An update that finds no object continues as a create.
@@ -40,7 +41,7 @@ impl Attempt {
         mixed
     }
 
-    /// Returns a seed that is the same for a repeated request, so that it generates the same name.
+    /// Returns a seed that is the same for a retried request, so that it generates the same name.
     pub(super) fn seed(self, id: RequestId) -> u64 {
         let (low, high) = id.split_at(8);
         let word = |half: &[u8]| half.iter().fold(0u64, |word, byte| word << 8 | u64::from(*byte));
@@ -57,7 +58,7 @@ pub(super) struct Done {
 }
 
 impl Registry {
-    /// Returns the answer to a change that was already made under one of these IDs, as far as the store remembers.
+    /// Returns the reply to a change that was already executed under one of these IDs, if the store still remembers it.
     pub async fn answered(
         &self,
         resource: &ResourceRef,
@@ -73,7 +74,8 @@ impl Registry {
         Ok(None)
     }
 
-    /// Whether a request has created its object: the store answers a repetition, and writes nothing.
+    /// Returns whether this request has already created its object. If so, the store responds to a retry without
+    /// writing.
     pub async fn has_created(&self, id: RequestId) -> Result<bool, Error> {
         self.state(Freshness::MostRecent).await?;
         let first = Attempt::Create(0).transaction_id(id);

@@ -1,5 +1,5 @@
-//! The claims of a service: addresses and node ports that only one service can have. They are taken and released in the
-//! transaction that writes the service.
+//! The claims of a service: cluster IPs and node ports that only one service can own. They are acquired and released in
+//! the transaction that writes the service.
 
 use bytes::Bytes;
 use squall_api::{Error, Object};
@@ -9,13 +9,13 @@ use super::transaction::Draft;
 use crate::admission::{Claim, choose_addresses, claims};
 use crate::store::{Compare, Target, Write};
 
-/// The claims that a change of a service takes and releases.
+/// The claims that a change of a service acquires and releases.
 #[derive(Default)]
 pub(super) struct Claims {
     taken: Vec<Claim>,
     given_back: Vec<Claim>,
     owner: Bytes,
-    /// Claims that the user named, which must be free. The server can choose the others again.
+    /// Claims that the user specified, which must be free. The server can reallocate the others.
     named: Vec<Claim>,
 }
 
@@ -30,7 +30,8 @@ impl Claims {
         change.writes.extend(self.given_back.iter().map(|claim| Write { key: claim.key.clone(), value: None }));
     }
 
-    /// Handles a claim that another service took first: an error if the user named it, otherwise the caller retries.
+    /// Handles a claim that another service acquired first. Fails if the user specified it; otherwise the caller
+    /// retries.
     pub(super) fn refused(&self, place: usize, object: &Object) -> Result<(), Error> {
         match self.taken.get(place).filter(|claim| self.named.contains(claim)) {
             Some(claim) => Err(claim.error(&object.meta().name)),
@@ -40,7 +41,7 @@ impl Claims {
 }
 
 impl Registry {
-    /// Chooses the addresses that a service lacks, and returns the claims to take and release.
+    /// Allocates the addresses that a service lacks, and returns the claims to acquire and release.
     pub(super) fn claim_addresses(&self, new: &mut Object, old: Option<&Object>) -> Result<Claims, Error> {
         let Object::Service(service) = new else { return Ok(Claims::default()) };
         let before = match old {

@@ -1,5 +1,5 @@
-//! Converts between stored bytes and objects. The resource version is not stored. It is appended to the bytes as
-//! another piece of `metadata`, which protobuf merges, so that a read needs a copy but no decoding.
+//! Converts between stored bytes and objects. The resource version is not stored. It is appended to the bytes as a
+//! second `metadata` field, which protobuf merges with the first, so a read needs a copy but no decoding.
 
 use prost::encoding::{encode_varint, encoded_len_varint};
 use prost_types::Any;
@@ -17,7 +17,7 @@ const RESOURCE_VERSION: u8 = 6 << 3 | 2;
 #[must_use]
 pub fn any<'a>(expected: impl Into<Expected<'a>>, value: &[u8], revision: Revision) -> Any {
     let expected = expected.into();
-    // A field may have got a default after the object was stored, and the object may be in another version.
+    // The CRD may have gained a default after the object was stored, or the object may be in another version.
     if expected.version.is_some_and(|version| version.has_defaults() || version.webhook().is_some())
         && let Ok(object) = decode(expected, value, revision)
     {
@@ -47,8 +47,8 @@ pub fn any_len(value: &[u8], revision: Revision) -> usize {
     value.len().saturating_add(1).saturating_add(encoded_len_varint(inner as u64)).saturating_add(inner)
 }
 
-/// Decodes a stored object and sets its resource version. One that a service has to convert keeps the version that it
-/// was stored in.
+/// Decodes a stored object and sets its resource version. An object that needs a conversion webhook keeps its stored
+/// version.
 pub fn decode<'a>(expected: impl Into<Expected<'a>>, value: &[u8], revision: Revision) -> Result<Object, Error> {
     let Expected { kind, version } = expected.into();
     let problem = |error: String| Error::internal(format!("reading stored data: {error}"));

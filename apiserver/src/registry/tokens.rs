@@ -1,5 +1,5 @@
-//! Issues tokens of service accounts, and finds the account of a token. A token ends with its account, and with the object
-//! that it is bound to.
+//! Issues and authenticates service account tokens. A token becomes invalid when its account or its bound object is
+//! deleted.
 
 use jiff::{SignedDuration, Timestamp};
 use squall_api::authentication::v1::{BoundObjectReference, TokenRequest, TokenRequestStatus};
@@ -15,20 +15,20 @@ use crate::request::ResourceRef;
 use crate::store::State;
 use crate::tokens::{Account, Bound, Claims, ISSUER, Reference, Tokens};
 
-/// The time for which a token is valid, in seconds: the default, the least and the most (Kubernetes: 2^32).
+/// The default, minimum and maximum token lifetime, in seconds (Kubernetes: at most 2^32).
 const HOUR: i64 = 3_600;
 const LEAST: i64 = 600;
 const MOST: i64 = 1 << 32;
 
-/// How long a token lives on after the deletion of its account, or of what it is bound to, while finalizers hold that.
+/// How long a token stays valid after its account or bound object is marked for deletion but held by finalizers.
 const AFTER_DELETION: SignedDuration = SignedDuration::from_secs(60);
 
-/// The reason why it is not known whose token it is.
+/// Why a token could not be authenticated.
 #[derive(Debug)]
 pub enum Unproven {
     /// The token is not valid.
     Refused(&'static str),
-    /// This member cannot tell.
+    /// This member could not verify the token.
     Failed(Error),
 }
 
@@ -39,9 +39,9 @@ impl Registry {
         self.tokens.as_deref().ok_or_else(without)
     }
 
-    /// Issues a token of a service account.
+    /// Issues a service account token.
     ///
-    /// A node gets only tokens that are bound to its pods (Kubernetes: the admission plugin NodeRestriction).
+    /// A node only gets tokens that are bound to its pods (Kubernetes: the NodeRestriction admission plugin).
     pub async fn issue_token(
         &self,
         resource: &ResourceRef,
@@ -76,16 +76,16 @@ impl Registry {
         Ok(request)
     }
 
-    /// Returns the account whose token it is, as a caller.
+    /// Authenticates a token, and returns its service account as a caller together with its claims.
     pub async fn caller_of_token(&self, token: &str, audiences: &[&str]) -> Result<(Caller, Claims), Unproven> {
         let (tokens, now) = (self.tokens().map_err(Unproven::Failed)?, self.now());
         let claims = tokens.check(token, audiences, now).map_err(Unproven::Refused)?;
         let own = self.member().view().state();
         if !is_alive(&own, &claims, now) {
-            // This member may not know yet what another one has stored.
+            // Local state may be stale, so check the most recent state before rejecting.
             let recent = self.state(Freshness::MostRecent).await.map_err(Unproven::Failed)?;
             if !is_alive(&recent, &claims, now) {
-                return Err(Unproven::Refused("the service account of the token, or what it is bound to, is gone"));
+                return Err(Unproven::Refused("the token's service account or bound object no longer exists"));
             }
         }
         let Account { namespace, uid, .. } = claims.account();
@@ -121,7 +121,7 @@ fn account_of(state: &State, namespace: &str, name: &str) -> Option<Account> {
     Some(Account { namespace: namespace.to_owned(), name: name.to_owned(), uid })
 }
 
-/// Finds the object that a token shall be bound to, and completes the reference.
+/// Resolves the object to bind a token to, and fills in the UID of `reference`.
 fn bound(state: &State, account: &Account, reference: &mut BoundObjectReference) -> Result<Bound, Error> {
     let kind = match (reference.api_version.as_str(), reference.kind.as_str()) {
         ("v1" | "", "Pod") => Kind::Pod,
@@ -166,7 +166,7 @@ fn is_on(state: &State, namespace: &str, pod: &str, node: &str) -> bool {
     matches!(read(state, Kind::Pod, namespace, pod), Some(Object::Pod(pod)) if pod.spec.node_name == node)
 }
 
-/// Whether the account of a token is there, and what it is bound to.
+/// Returns whether a token's service account and bound object still exist.
 fn is_alive(state: &State, claims: &Claims, now: Timestamp) -> bool {
     let account = claims.account();
     let lives = |object: &Object| {

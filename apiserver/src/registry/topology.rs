@@ -1,5 +1,5 @@
-//! The place of a node, which its pods have as labels (Kubernetes: the admission plugin `PodTopologyLabels`): programs in
-//! them learn their zone from there.
+//! Copies a node's zone and region labels to its pods (Kubernetes: the `PodTopologyLabels` admission plugin), so that
+//! containers can find their zone.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use crate::keys;
 const PLACES: [&str; 2] = ["topology.kubernetes.io/zone", "topology.kubernetes.io/region"];
 
 impl Registry {
-    /// Adds the labels of a node that say where it is. A node that does not exist has none.
+    /// Adds the topology labels of a node to `labels`. Does nothing if the node does not exist.
     pub(super) fn add_place(&self, node: &str, labels: &mut BTreeMap<String, String>) -> Result<(), Error> {
         let state = self.member().view().state();
         let Some(entry) = state.get(&keys::object(Kind::Node, "", node)) else { return Ok(()) };

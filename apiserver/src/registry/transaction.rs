@@ -1,4 +1,4 @@
-//! A transaction of the store: its comparisons and writes, and the object that it leaves.
+//! Builds and proposes store transactions, and reads back the resulting object.
 
 use bytes::Bytes;
 use prost::Message;
@@ -13,7 +13,7 @@ use crate::admission;
 use crate::request::WriteOptions;
 use crate::store::{Compare, Outcome, RequestId, Revision, State, Target, Transaction, Write};
 
-/// A transaction in the making: its comparisons and writes so far.
+/// A transaction under construction.
 pub(super) struct Draft {
     pub(super) compares: Vec<Compare>,
     pub(super) writes: Vec<Write>,
@@ -36,7 +36,7 @@ impl Registry {
         options: &WriteOptions,
     ) -> Result<Written, Error> {
         if self.is_read_only() {
-            return Err(Error::bad_request("this is the replay of a journal: nothing in it can be changed"));
+            return Err(Error::bad_request("this is the replay of a journal: it is read-only"));
         }
         if options.dry_run {
             let state = self.member().view().state();
@@ -44,7 +44,7 @@ impl Registry {
             return Ok(refused.map_or(Written::At(state.revision()), Written::Refused));
         }
         let Draft { mut compares, writes } = change;
-        // The election is compared after everything else.
+        // The fence comparison comes last.
         let election = compares.len();
         if Mutant::NoConflicts.is_on() {
             compares.iter_mut().for_each(|compare| forget_revision(compare, self.member().view().state().as_ref()));
@@ -73,8 +73,8 @@ impl Registry {
         }
     }
 
-    /// Returns the object as it is stored. A repeated request finds what the first one wrote, and the revision of a
-    /// transaction is not that of its first write. `value` is the encoded object.
+    /// Returns the object as it is stored. It is read back because a retried request must see what its first attempt
+    /// wrote, and because a transaction's revision is not that of its first write. `value` is the encoded object.
     pub(super) fn as_written(
         &self,
         key: &str,
@@ -85,7 +85,7 @@ impl Registry {
     ) -> Result<Object, Error> {
         let state = self.member().view().state();
         match (state.get(key), options.dry_run) {
-            // Nothing to decode, nearly always. A custom object may have got defaults meanwhile.
+            // The common case needs no decoding. A custom object does, because its CRD may have gained defaults.
             (Some(entry), false) if value == Some(&entry.value) && new.version().is_none() => {
                 Ok(versioned(new, entry.mod_revision))
             }
@@ -133,13 +133,13 @@ pub(super) fn removal(key: &str, object: &Object) -> Vec<Write> {
         .collect()
 }
 
-/// The object with a resource version; none for revision 0.
+/// Returns the object with its resource version set, or cleared for revision 0.
 pub(super) fn versioned(mut object: Object, revision: Revision) -> Object {
     object.meta_mut().resource_version = if revision == 0 { String::new() } else { revision.to_string() };
     object
 }
 
-/// The revision at which an object was read.
+/// Returns the revision at which an object was read.
 pub(super) fn revision_of(object: &Object) -> Result<Revision, Error> {
     squall_api::meta::parse_resource_version(&object.meta().resource_version)
 }

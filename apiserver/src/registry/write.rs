@@ -165,7 +165,7 @@ impl Registry {
         }
     }
 
-    /// Applies a scale to an object: the wanted number of replicas gets an owner, as the object's other fields have.
+    /// Applies a `Scale` with server-side apply, so that the replica count gets a field manager like any other field.
     pub async fn apply_scale(
         &self,
         resource: &ResourceRef,
@@ -203,7 +203,7 @@ impl Registry {
         Ok(Reply::of(&bound.await?.object, Vec::new()))
     }
 
-    /// Changes a part of a stored object, and returns the object.
+    /// Changes an existing object with `decide`, and returns the result.
     pub(super) async fn change_part(
         &self,
         job: &Job<'_>,
@@ -232,7 +232,7 @@ impl Registry {
     }
 }
 
-/// The stored object of a verb that needs one.
+/// Returns the stored object, or `NotFound` if there is none.
 pub(super) fn stored<'a>(old: Option<&'a Object>, resource: &ResourceRef) -> Result<&'a Object, Error> {
     old.ok_or_else(|| Error::not_found(resource.kind, &resource.name))
 }
@@ -248,7 +248,7 @@ fn in_namespace(object: &mut Object, namespace: &str) -> Result<(), Error> {
     Err(Error::bad_request("the namespace of the provided object does not match the namespace sent on the request"))
 }
 
-/// Gives an object the namespace and the name of its place, or fails if it has others.
+/// Defaults an object's namespace and name from the request path. Fails if they conflict with it.
 pub fn in_place(object: &mut Object, resource: &ResourceRef) -> Result<(), Error> {
     in_namespace(object, &resource.namespace)?;
     let name = &mut object.meta_mut().name;
@@ -264,13 +264,13 @@ pub fn in_place(object: &mut Object, resource: &ResourceRef) -> Result<(), Error
     )))
 }
 
-/// Kubernetes: an update or an apply that creates the object needs that permission, too.
+/// Kubernetes: an update or apply that creates the object also needs the `create` permission.
 fn may_create(options: &WriteOptions) -> Result<(), Error> {
     options.no_creation.clone().map_or(Ok(()), Err)
 }
 
-/// Kubernetes: a PUT creates missing objects of some kinds, unless it is meant for one that had a uid. For the others,
-/// the `missing` object is the error.
+/// Checks whether a PUT may create a missing object. Kubernetes allows that for some kinds, unless the object has a
+/// UID. For other kinds, returns the `missing` error.
 pub fn create_on_update(resource: &ResourceRef, new: &Object, missing: Error) -> Result<(), Error> {
     let meta = new.meta();
     match resource.subresource.is_whole() && resource.kind.info().create_on_update {
@@ -326,7 +326,7 @@ fn patch_scale(old: &Object, patch: &Patch) -> Result<Object, Error> {
 /// Returns the scale of an object, ready to send.
 pub(super) fn scale_any(object: &mut Object) -> Result<Any, Error> {
     if let Some(path) = admission::missing_replicas(object) {
-        // Kubernetes answers so too: without a number, the object has no scale.
+        // Kubernetes returns the same error: an object without a replica count has no scale.
         return Err(Error::internal(format!("the spec replicas field {path:?} does not exist")));
     }
     let plural = object.kind().info().plural;

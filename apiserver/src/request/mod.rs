@@ -1,5 +1,5 @@
-//! A request in typed form: its resource with the subresource, and the options of a write. Plain values, which every layer
-//! below the faces shares.
+//! Typed requests: the resource, its subresource, and write options. These are plain values, shared by all layers below
+//! gRPC and REST.
 
 mod options;
 mod percent;

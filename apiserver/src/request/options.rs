@@ -11,23 +11,24 @@ use crate::store::RequestId;
 /// The options of a write.
 #[derive(Debug, Clone, Default)]
 pub struct WriteOptions {
-    /// Identifies a repeated request; the server generates one if it is missing.
+    /// Identifies retries of a request. The server generates an ID if it is missing.
     pub request_id: Option<RequestId>,
     /// Election that must still be the latest one.
     pub fence: Option<Election>,
-    /// How far the writer's caches were, for the journal.
+    /// The revisions that the writer's caches had reached, recorded in the journal.
     pub shown: Option<Shown>,
     /// How to treat unknown fields.
     pub validation: FieldValidation,
     /// Whether to do everything except the write.
     pub dry_run: bool,
-    /// Identity that the server writes for.
+    /// The caller on whose behalf the server writes.
     pub caller: Caller,
     /// Recorded as the owner of the written fields; empty for no owner.
     pub field_manager: String,
-    /// The refusal of a creation, if the caller may change the object but not create it.
+    /// The error to return if the write would create the object. Set if the caller may update the object but not create
+    /// it.
     pub no_creation: Option<Error>,
-    /// The uid of an object that is created; a new one if it is missing.
+    /// The UID for a created object. The server generates one if it is missing.
     pub uid: Option<Uuid>,
     /// Whether the write still has to record its owner.
     pub ownership: Ownership,
@@ -39,6 +40,6 @@ pub enum Ownership {
     /// The manager owns the fields that it changes.
     #[default]
     Changed,
-    /// The owner is recorded already, or the write changes no fields of a user.
+    /// Ownership is already recorded, or the write changes no user-owned fields.
     Noted,
 }

@@ -1,4 +1,4 @@
-//! The collection or object that a request is about.
+//! The collection or object that a request refers to.
 
 use std::sync::Arc;
 
@@ -19,9 +19,9 @@ pub struct ResourceRef {
     pub namespace: String,
     /// Object name; empty for a collection.
     pub name: String,
-    /// The part of the object.
+    /// The subresource, or the whole object.
     pub subresource: Subresource,
-    /// The rules of a custom kind.
+    /// The CRD version of a custom kind, with its schema.
     pub version: Option<Arc<Version>>,
 }
 
@@ -32,7 +32,7 @@ impl<'a> From<&'a ResourceRef> for Expected<'a> {
 }
 
 impl ResourceRef {
-    /// An object as a whole.
+    /// Refers to a whole object.
     #[must_use]
     pub fn object(kind: Kind, namespace: &str, name: &str) -> Self {
         Self {
@@ -44,25 +44,25 @@ impl ResourceRef {
         }
     }
 
-    /// A collection; an empty namespace is all of them.
+    /// Refers to a collection. An empty namespace means all namespaces.
     #[must_use]
     pub fn collection(kind: Kind, namespace: &str) -> Self {
         Self::object(kind, namespace, "")
     }
 
-    /// Another part of the same object.
+    /// Refers to another subresource of the same object.
     #[must_use]
     pub fn part(&self, subresource: Subresource) -> Self {
         Self { subresource, ..self.clone() }
     }
 
-    /// Returns the kind with the rules of its version.
+    /// Returns the kind with its CRD version.
     #[must_use]
     pub fn served(&self) -> Served {
         Served { kind: self.kind, version: self.version.clone() }
     }
 
-    /// Parses a request's resource, whose kind was found.
+    /// Parses a request's resource. `served` is the result of looking up its kind.
     pub fn parse(resource: proto::Resource, served: Option<Served>) -> Result<Self, Error> {
         let Served { kind, version } =
             served.ok_or_else(|| Error::bad_request("the server could not find the requested resource"))?;
@@ -73,10 +73,10 @@ impl ResourceRef {
         Ok(Self { kind, namespace: resource.namespace, name: resource.name, subresource, version })
     }
 
-    /// Returns the key of the object. Fails if the request names none.
+    /// Returns the store key of the object. Fails if the request has no object name.
     pub fn key(&self) -> Result<String, Error> {
         if self.name.is_empty() {
-            return Err(Error::bad_request("the request names no object"));
+            return Err(Error::bad_request("the request does not specify an object name"));
         }
         if self.kind.info().is_namespaced() && self.namespace.is_empty() {
             return Err(Error::bad_request("an empty namespace may not be set when a resource name is provided"));
@@ -84,7 +84,7 @@ impl ResourceRef {
         Ok(keys::object(self.kind, &self.namespace, &self.name))
     }
 
-    /// Returns the error for a verb that this part does not have.
+    /// Returns the error for a verb that this subresource does not support.
     #[must_use]
     pub fn refuses(&self, verb: &str) -> Error {
         Error::method_not_allowed(verb, &format!("{}/{}", self.kind.info().plural, self.subresource.as_str()))

@@ -1,4 +1,4 @@
-//! Kinds as they are served: found by the words of a request, with the rules of one version at one revision.
+//! Served kinds: a kind looked up by group, version and plural, with the CRD version if it is custom.
 
 use std::sync::Arc;
 
@@ -8,12 +8,12 @@ use squall_api::decode::Expected;
 use squall_api::kinds::Version;
 use squall_api::table::{self, Column};
 
-/// A kind and, for a custom one, the rules of its version.
+/// A kind and, for a custom kind, its CRD version.
 #[derive(Debug, Clone)]
 pub struct Served {
-    /// The kind.
+    /// The built-in or custom kind.
     pub kind: Kind,
-    /// The rules of a custom kind.
+    /// The CRD version of a custom kind, with its schema.
     pub version: Option<Arc<Version>>,
 }
 
@@ -58,13 +58,13 @@ impl Served {
     }
 }
 
-/// Finds kinds by the words of a request.
+/// Looks up kinds by group, version and plural.
 pub trait Kinds {
     /// Returns the kind with this plural in a version of a group, if it is served.
     fn find(&self, group: &str, version: &str, plural: &str) -> Option<Served>;
 }
 
-/// The kinds that are built in, and no others.
+/// Looks up built-in kinds only.
 #[derive(Debug, Clone, Copy)]
 pub struct BuiltIn;
 

@@ -1,9 +1,9 @@
-//! The parts of an object that have a path of their own.
+//! Subresources: the parts of an object that have their own path.
 
 use squall_api::Kind;
 use squall_api::kinds::Version;
 
-/// A part of an object, or the object itself.
+/// A subresource, or the object itself.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Subresource {
     /// The object itself, or a collection.
@@ -13,7 +13,7 @@ pub enum Subresource {
     Status,
     /// The number of replicas, as a Scale.
     Scale,
-    /// The decision about a certificate.
+    /// The approval of a CertificateSigningRequest.
     Approval,
     /// The binding of a pod to a node.
     Binding,
@@ -27,27 +27,27 @@ pub enum Subresource {
     Token,
     /// The log of a pod.
     Log,
-    /// Streams into a pod.
+    /// A streaming connection to a pod.
     Streams(Inlet),
     /// A path that a pod or a service serves, without its leading slash.
     Proxy(String),
-    /// A part that the kind does not have. Every verb refuses it.
+    /// A subresource that the kind does not have. Every verb rejects it.
     Unknown(String),
 }
 
-/// The end of streams in a pod.
+/// The type of a streaming connection to a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Inlet {
-    /// A command that begins with them.
+    /// Runs a new command.
     Command,
-    /// The process of a container.
+    /// Attaches to the main process of a container.
     Process,
-    /// Its ports.
+    /// Forwards the pod's ports.
     Ports,
 }
 
 impl Subresource {
-    /// Reads the part of a path or a request; an empty text is the object itself.
+    /// Parses a subresource name. An empty string means the object itself.
     #[must_use]
     pub fn parse(kind: Kind, version: Option<&Version>, text: &str) -> Self {
         match (kind, text) {
@@ -75,13 +75,13 @@ impl Subresource {
         }
     }
 
-    /// Whether it is the object itself.
+    /// Returns whether this is the object itself.
     #[must_use]
     pub const fn is_whole(&self) -> bool {
         matches!(self, Self::Whole)
     }
 
-    /// Its name in rules, errors and field ownership; empty for the object itself.
+    /// Returns the name used in rules, errors and `managedFields`; empty for the object itself.
     #[must_use]
     pub fn as_str(&self) -> &str {
         match self {

@@ -36,7 +36,7 @@ pub struct Format {
 }
 
 impl Encoding {
-    /// All of them.
+    /// All encodings.
     pub const ALL: [Self; 3] = [Self::Json, Self::Yaml, Self::Protobuf];
 
     /// Returns the content type of the encoding.
@@ -61,7 +61,7 @@ impl Encoding {
     }
 }
 
-/// One of the types that a client accepts.
+/// One media range of an `Accept` header.
 #[derive(Debug)]
 pub struct Range<'a> {
     /// Type without parameters, such as "application/json".
@@ -111,7 +111,7 @@ impl Format {
             .ok_or_else(|| Error::not_acceptable(&Encoding::ALL.map(Encoding::content_type)))
     }
 
-    /// The same for objects that have no protobuf form.
+    /// Like [`Self::negotiate`], for objects that have no protobuf encoding.
     pub fn negotiate_text(headers: &HeaderMap) -> Result<Self, Error> {
         let is_text = |format: &Self| format.encoding != Encoding::Protobuf;
         ranges(headers)
@@ -131,7 +131,7 @@ impl Format {
         };
         let known = match shape {
             Shape::Objects => true,
-            // Only in JSON and YAML. Clients that prefer protobuf name JSON next.
+            // These shapes are only served as JSON and YAML. Clients that prefer protobuf list JSON next.
             Shape::Table | Shape::Metadata => range.parameter("g") == "meta.k8s.io" && encoding != Encoding::Protobuf,
         };
         let version = matches!(range.parameter("v"), "" | "v1");

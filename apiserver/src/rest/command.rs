@@ -1,4 +1,4 @@
-//! `exec` and `attach`: carries the input and the output of a command in a container.
+//! `exec` and `attach`: carries the input and output of a command in a container.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::handlers::{Command, Handlers, Output};
 use crate::request::{Inlet, ResourceRef, Subresource};
 use crate::streams::{Received, Sent, StreamId, Streams, Upgrade, WAITING};
 
-/// The protocols of a WebSocket. Kubernetes: each version adds one thing, from the status as JSON to the end of streams.
+/// The WebSocket subprotocols. In Kubernetes, v4 adds the status as JSON, and v5 adds closing a stream.
 const WEB: [&str; 6] = [
     "v5.channel.k8s.io",
     "v4.channel.k8s.io",
@@ -26,28 +26,28 @@ const WEB: [&str; 6] = [
     "",
 ];
 const SPDY: [&str; 5] = ["v4.channel.k8s.io", "v3.channel.k8s.io", "v2.channel.k8s.io", "channel.k8s.io", ""];
-/// Time limit for a client of SPDY to open its streams (Kubernetes: 30 s).
+/// The timeout for a SPDY client to open its streams (Kubernetes: 30 s).
 const OPENING: Duration = Duration::from_secs(30);
 
-/// The streams that a client asks for.
+/// The streams that a client requested.
 #[derive(Debug, Clone, Copy)]
 struct Wanted {
     stdin: bool,
     stdout: bool,
     stderr: bool,
     tty: bool,
-    /// Whether it opens a stream for the size of its terminal.
+    /// Whether the client opens a stream for terminal resize events.
     resize: bool,
 }
 
-/// The numbers of the streams of a command.
+/// The stream IDs of a command.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Places {
     stdin: Option<StreamId>,
     stdout: Option<StreamId>,
     stderr: Option<StreamId>,
     error: Option<StreamId>,
-    /// The size of the terminal, which simulated ones do not need.
+    /// Terminal resize events, which simulated terminals ignore.
     resize: Option<StreamId>,
 }
 
@@ -71,7 +71,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     let status =
         if upgrade.protocol().starts_with("v4") || upgrade.protocol().starts_with("v5") { in_json } else { in_words };
     let opens = upgrade.has_headers();
-    // Clients of the newest protocols open a stream for the size of their terminal, too.
+    // Clients of the newest protocols also open a stream for terminal resize events.
     let wanted =
         Wanted { resize: wanted.tty && ["v3", "v4"].iter().any(|v| upgrade.protocol().starts_with(v)), ..wanted };
     Ok(upgrade.accept(|streams| async move {

@@ -1,8 +1,8 @@
-//! The REST interface: Kubernetes' HTTP API, on the same port and over the same `handlers` as gRPC.
+//! The REST interface: Kubernetes' HTTP API, on the same port and with the same `handlers` as gRPC.
 //!
 //! `path` and `query` parse a URL, `accept` negotiates the format, `objects` calls the handlers, and `encode`, `list`
-//! and `watch` write the response. `command` and `forward` carry streams into pods, and `websocket` what a page reads.
-//! The other modules serve everything else, such as discovery, health and the proxy.
+//! and `watch` write the response. `command` and `forward` carry streams into pods, and `websocket` serves watches and
+//! logs to browsers. The other modules serve discovery, health checks, the proxy and so on.
 
 mod accept;
 mod command;
@@ -50,7 +50,7 @@ pub(crate) const MAX_REQUEST_BYTES: usize = 3 << 20;
 #[derive(Clone)]
 struct Rest {
     registry: Registry,
-    /// The OpenAPI documents of custom kinds.
+    /// The cached OpenAPI documents of custom kinds.
     documents: Arc<Kept>,
 }
 
@@ -92,7 +92,7 @@ pub fn router(registry: Registry) -> Router {
         .with_state(Rest { registry, documents: Arc::default() })
 }
 
-/// Serves objects, and refuses unknown paths.
+/// Serves objects, and rejects unknown paths.
 async fn fallback(State(rest): State<Rest>, request: Request) -> Response {
     let form = Form::of(request.uri(), request.headers());
     let result = answer(&rest, request).await;
@@ -109,7 +109,7 @@ async fn answer(rest: &Rest, request: Request) -> Result<Response, Error> {
         Some(path::Target::Objects(resource)) => match resource.subresource {
             Subresource::Streams(inlet) => {
                 let verbs: &[Verb] = match *request.method() {
-                    // Kubernetes: a WebSocket begins with a GET, and needs the right to create all the same.
+                    // Kubernetes: a WebSocket starts with a GET, but still needs the `create` permission.
                     Method::GET => &[Verb::Get, Verb::Create],
                     Method::POST => &[Verb::Create],
                     _ => return Err(Error::no_such_method()),
@@ -130,7 +130,8 @@ async fn answer(rest: &Rest, request: Request) -> Result<Response, Error> {
     }
 }
 
-/// Finds the target of a path. A custom kind may be so new that this member has not seen it yet.
+/// Resolves the target of a path. Retries on the most recent state, because this member may not have applied a new CRD
+/// yet.
 async fn find(handlers: &Handlers, path: &str) -> Result<Option<path::Target>, Error> {
     let registry = handlers.registry();
     let mut parts = path.split('/').skip(1);

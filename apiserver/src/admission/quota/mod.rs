@@ -1,7 +1,7 @@
 //! Resource quotas: limits on the total usage of a namespace. Pure functions.
 //!
 //! `usage` computes what an object uses, and `scope` decides which objects a quota covers. This module charges a change
-//! to the quotas of its namespace and refuses it if it would exceed one. Only increases are refused.
+//! to the quotas of its namespace and rejects the change if it would exceed a quota. Only increases are rejected.
 
 mod scope;
 mod usage;
@@ -54,7 +54,7 @@ pub fn charge(
     Ok(Some(charged))
 }
 
-/// Returns the quota with the limits of its spec in force and the usage of its namespace recounted.
+/// Returns the quota with `status.hard` copied from the spec and `status.used` recomputed from `objects`.
 #[must_use]
 pub fn recount(quota: &ResourceQuota, objects: impl Iterator<Item = Object>, now: Timestamp) -> ResourceQuota {
     let mut sum: Amounts = quota.spec.hard.keys().map(|name| (name.clone(), Milli(0))).collect();
@@ -145,7 +145,7 @@ fn in_list(list: &BTreeMap<String, Quantity>, name: &str) -> Milli {
     list.get(name).and_then(quantity::parse).unwrap_or_default()
 }
 
-/// Returns what a pod requests in total, and its limits. Kubernetes: a LimitRange leaves out the overhead.
+/// Returns a pod's total requests and limits. As in Kubernetes' LimitRanger, the pod overhead is excluded.
 pub fn sums(pod: &Pod) -> (BTreeMap<String, Quantity>, BTreeMap<String, Quantity>) {
     let in_words =
         |sum: Totals<'_>| sum.into_iter().map(|(name, amount)| (name.to_owned(), written(name, amount))).collect();

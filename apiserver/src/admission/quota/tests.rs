@@ -1,4 +1,4 @@
-//! Tests of what quotas count, refuse and release.
+//! Tests of quota charging, rejection and release.
 
 use super::*;
 use serde_json::{Value, json};
@@ -180,7 +180,7 @@ fn a_pod_that_should_be_gone_counts_only_as_an_object() {
         let counted = recount(&all, std::iter::once(pod.clone().into()), now);
         used(&counted).into_iter().map(|(_, amount)| amount.to_owned()).collect::<Vec<_>>().join(" ")
     };
-    assert_eq!(of(&pod, 9_999), "1 1 1", "nobody deletes it");
+    assert_eq!(of(&pod, 9_999), "1 1 1", "the pod is not being deleted");
     pod.metadata.deletion_timestamp = Some(Time { seconds: 100, nanos: 0 });
     for (second, expected) in [(99, "1 1 1"), (130, "1 1 1"), (131, "1 0 0")] {
         assert_eq!(of(&pod, second), expected, "{second}");
@@ -208,5 +208,5 @@ fn sidecars_overhead_and_the_pod_as_a_whole_count() {
     });
     assert_eq!(counts(&pod), ["2050m", "1050m"], "limits come first");
     pod.spec.containers[0].resources = Default::default();
-    assert_eq!(counts(&pod), ["2050m", "1050m"], "its containers need not say anything");
+    assert_eq!(counts(&pod), ["2050m", "1050m"], "containers need not specify resources");
 }

@@ -14,8 +14,8 @@ use squall_api::{Kind, Object};
 /// Amounts by resource name.
 pub type Amounts = BTreeMap<String, Milli>;
 
-/// Returns what the object uses. Kubernetes: a pod that has ended, or should have, counts only as an object; events are
-/// free.
+/// Returns the object's quota usage. As in Kubernetes, a terminal or overdue pod only counts as an object, and events
+/// do not count.
 #[must_use]
 pub fn usage(object: &Object, now: Timestamp) -> Amounts {
     let kind = object.kind();
@@ -37,8 +37,8 @@ pub fn usage(object: &Object, now: Timestamp) -> Amounts {
     used
 }
 
-/// Whether the pod should be gone by now. On a lost node nobody removes it, and its replacement needs the quota.
-/// Kubernetes adds the grace period to a deadline that includes it.
+/// Returns whether the pod is past its deletion deadline. A pod on a lost node is never removed, and its replacement
+/// needs the quota. Like Kubernetes, this adds the grace period to a deadline that already includes it.
 fn is_overdue(pod: &Pod, now: Timestamp) -> bool {
     let meta = &pod.metadata;
     let deadline = meta.deletion_timestamp.zip(meta.deletion_grace_period_seconds);
@@ -76,7 +76,8 @@ fn amounts(list: &BTreeMap<String, Quantity>) -> impl Iterator<Item = (&str, Mil
     list.iter().filter_map(|(name, amount)| Some((name.as_str(), quantity::parse(amount)?)))
 }
 
-/// Kubernetes: claims count in all, and by the class of their storage. One that shrinks again counts with what it has.
+/// Adds a claim's usage, both in total and for its storage class. As in Kubernetes, the size is the larger of the
+/// requested and the allocated storage.
 fn add_claim(claim: &KeptObject, used: &mut Amounts) {
     let text = |path| claim.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
     let amount = |path| quantity::parse(&Quantity { string: text(path) }).unwrap_or_default();
@@ -94,7 +95,7 @@ fn add_service(service: &Service, used: &mut Amounts) {
     let count = |number: usize| Milli(i128::try_from(number).unwrap_or(i128::MAX).saturating_mul(1_000));
     let spec = &service.spec;
     used.insert("services".to_owned(), count(1));
-    // Kubernetes: without ports of nodes of their own, load balancers have those that they name.
+    // Kubernetes: without automatic node port allocation, a load balancer only uses the node ports that it specifies.
     let node_ports = match spec.r#type.as_str() {
         "LoadBalancer" if spec.allocate_load_balancer_node_ports == Some(false) => {
             spec.ports.iter().filter(|port| port.node_port != 0).count()
@@ -106,8 +107,8 @@ fn add_service(service: &Service, used: &mut Amounts) {
     used.insert("services.loadbalancers".to_owned(), count(usize::from(spec.r#type == "LoadBalancer")));
 }
 
-/// Returns the containers that specify no amount of a limited resource, by resource. Kubernetes: if a quota limits CPU
-/// or memory, every container must specify an amount, unless the pod does as a whole.
+/// Returns, by resource, the containers that do not specify a limited resource. Kubernetes: if a quota limits CPU or
+/// memory, every container must specify an amount, unless the pod has pod-level resources.
 #[must_use]
 pub fn unspecified<'a>(pod: &Pod, limited: impl Iterator<Item = &'a String>) -> BTreeMap<String, Vec<String>> {
     const DEMANDED: [&str; 6] = ["cpu", "memory", "requests.cpu", "requests.memory", "limits.cpu", "limits.memory"];

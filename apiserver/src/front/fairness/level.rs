@@ -1,8 +1,8 @@
-//! The levels of callers, and how much each may take.
+//! The priority levels of callers, and their limits.
 
 use squall_process::identity::Caller;
 
-/// Callers that share seats and room (Kubernetes: a priority level).
+/// A class of callers that share seats and a byte budget (Kubernetes: a priority level).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Level {
     /// Administrators, controllers and nodes.
@@ -13,20 +13,21 @@ pub enum Level {
     Anonymous,
 }
 
-/// How much a level, or one of its callers, may take.
+/// The limits of a level, or of one caller in the level.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limit {
-    /// Requests whose answers have not been read to their end.
+    /// The maximum number of requests whose responses have not been fully read.
     pub seats: usize,
-    /// Bytes of answers that wait to be read.
+    /// The maximum number of unread response bytes.
     pub bytes: usize,
 }
 
 impl Level {
-    /// Every level, in the order of their places.
+    /// All levels.
     pub const ALL: [Self; 3] = [Self::System, Self::Users, Self::Anonymous];
 
-    /// Returns the level of a caller; `None` for a member, which is never refused: its peers need it.
+    /// Returns the level of a caller. Returns `None` for a Raft member, which is never throttled because its peers
+    /// depend on it.
     pub fn of(caller: &Caller) -> Option<Self> {
         if caller.is_member() {
             return None;
@@ -40,7 +41,7 @@ impl Level {
         })
     }
 
-    /// Returns how much one caller of this level may take.
+    /// Returns the limits for one caller of this level.
     pub const fn each(self) -> Limit {
         match self {
             Self::System => Limit { seats: 16_384, bytes: 96 << 20 },
@@ -49,7 +50,7 @@ impl Level {
         }
     }
 
-    /// Returns how much all callers of this level may take together.
+    /// Returns the combined limits for all callers of this level.
     pub const fn all(self) -> Limit {
         match self {
             Self::System => Limit { seats: 32_768, bytes: 128 << 20 },

@@ -1,9 +1,9 @@
-//! Shares a member among its callers, as Kubernetes' priority and fairness does: each request takes a seat until its
-//! answer is read, and each answer takes room for the bytes that wait to be read. A caller that takes too much is refused
-//! with 429 and told when to try again; nobody else notices.
+//! Shares a member's capacity among callers, like Kubernetes' API Priority and Fairness. Each request holds a seat
+//! until its response is read, and each response reserves a byte budget for its unread data. A caller that exceeds its
+//! share gets 429 with a retry delay; other callers are unaffected.
 //!
-//! `level` says how much there is for whom, and `share` counts it. `turn` lets other work in between while many long
-//! answers are written.
+//! `level` defines the limits, and `share` tracks their usage. `turn` lets other work run while many long responses are
+//! written.
 
 mod level;
 mod share;
@@ -13,6 +13,7 @@ pub use level::Level;
 pub use share::{Fairness, Room, Seat};
 pub use turn::turn;
 
-/// The length of an answer that is in memory at a time. A handler adds it to its answer if the body does not know.
+/// The number of response bytes that are in memory at a time. A handler adds this extension if the body has no known
+/// length.
 #[derive(Debug, Clone, Copy)]
 pub struct AnswerBytes(pub usize);

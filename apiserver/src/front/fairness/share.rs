@@ -1,4 +1,4 @@
-//! Counts the seats and the room that callers have taken.
+//! Tracks the seats and response bytes that callers are using.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
@@ -10,18 +10,18 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::level::{Level, Limit};
 
-/// Length that one permit for room stands for.
+/// The number of bytes that one semaphore permit represents.
 const UNIT: usize = 1 << 10;
 /// How long a request waits for a seat.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// The seats and the room of a member. Clones share them.
+/// The seats and byte budgets of a member. Clones share the same state.
 #[derive(Clone)]
 pub struct Fairness {
     levels: Arc<[Pool; Level::ALL.len()]>,
 }
 
-/// The seats and the room of one level.
+/// The seats and byte budget of one level.
 struct Pool {
     level: Level,
     all: Stock,
@@ -30,11 +30,11 @@ struct Pool {
 
 struct Callers {
     stocks: HashMap<String, Weak<Stock>>,
-    /// Number of entries at which those of callers that have gone are removed.
+    /// The map size at which the entries of inactive callers are removed.
     sweep_at: usize,
 }
 
-/// Free seats and free room.
+/// The available seats and byte budget.
 struct Stock {
     seats: Arc<Semaphore>,
     units: Arc<Semaphore>,
@@ -46,14 +46,14 @@ impl Stock {
     }
 }
 
-/// A seat. It returns when this is dropped.
+/// A seat for one request, released on drop.
 pub struct Seat {
     own: Arc<Stock>,
     all: Arc<Semaphore>,
     _seats: [OwnedSemaphorePermit; 2],
 }
 
-/// Room for an answer. It returns when this is dropped.
+/// Bytes reserved for a response, released on drop.
 pub struct Room {
     _units: [OwnedSemaphorePermit; 2],
 }
@@ -65,12 +65,12 @@ impl Default for Fairness {
 }
 
 impl Fairness {
-    /// Waits a moment for a seat for this caller. Returns `None` if there is none.
+    /// Waits briefly for a seat for this caller. Returns `None` on timeout.
     pub async fn seat(&self, level: Level, caller: &Caller) -> Option<Seat> {
         let pool = self.levels.iter().find(|pool| pool.level == level)?;
         let own = pool.stock_of(caller.user());
         let seats = async {
-            // The caller's own one first: who waits for it holds none of the others.
+            // Take the per-caller seat first, so that a waiting request does not hold one of the level's seats.
             let first = own.seats.clone().acquire_owned().await.ok()?;
             Some([first, pool.all.seats.clone().acquire_owned().await.ok()?])
         };
@@ -104,8 +104,8 @@ impl Pool {
 }
 
 impl Seat {
-    /// Takes room for this many bytes of an answer that is in memory by now. Returns `None` if there is none: the answer
-    /// must be dropped, not kept waiting.
+    /// Reserves `bytes` for a response that is already in memory. Returns `None` if the budget is exhausted; the
+    /// response must then be dropped, not queued.
     pub fn room(&self, bytes: usize) -> Option<Room> {
         let units = u32::try_from(bytes.div_ceil(UNIT)).ok()?;
         let own = self.own.units.clone().try_acquire_many_owned(units).ok()?;
@@ -125,10 +125,10 @@ mod tests {
         for _ in 0..Level::Users.each().seats {
             seats.push(fairness.seat(Level::Users, &ann).await.unwrap());
         }
-        assert!(fairness.seat(Level::Users, &ann).await.is_none(), "her share is taken");
+        assert!(fairness.seat(Level::Users, &ann).await.is_none(), "the caller's share is used up");
         assert!(fairness.seat(Level::Users, &bob).await.is_some());
         seats.pop();
-        assert!(fairness.seat(Level::Users, &ann).await.is_some(), "one is free again");
+        assert!(fairness.seat(Level::Users, &ann).await.is_some(), "a seat is free again");
     }
 
     #[tokio::test(start_paused = true)]

@@ -1,24 +1,24 @@
-//! Turns: many long answers are written piece by piece, a few at a time, so that everything else comes in between. One
-//! thread serves all requests; a thousand lists that are ready at once would otherwise each have their piece first.
+//! Limits how many long responses write a chunk at the same time, so that other work runs in between. One thread serves
+//! all requests, so a thousand ready lists would otherwise each write a chunk before anything else runs.
 
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-/// Number of answers that are written at the same time.
+/// The number of responses that may write at the same time.
 const TURNS: usize = 2;
 
 static LEFT: Semaphore = Semaphore::const_new(TURNS);
 
-/// A turn. It ends when this is dropped.
+/// Permission to write one chunk, released on drop.
 pub struct Turn {
     _permit: Option<SemaphorePermit<'static>>,
 }
 
-/// Waits for a turn, in the order of the calls. Only a task that is always polled may wait: a turn that came and is not
-/// used holds up everyone.
+/// Waits for a turn, in FIFO order. Call this only from a task that is always polled: an unused turn blocks all other
+/// responses.
 pub async fn turn() -> Turn {
-    // Waits even if it is free: other work that is ready has priority.
+    // Yield even if a turn is free, so that other ready work goes first.
     tokio::task::yield_now().await;
-    // It is never closed.
+    // The semaphore is never closed.
     Turn { _permit: LEFT.acquire().await.ok() }
 }
 
@@ -29,7 +29,7 @@ mod tests {
 
     use super::*;
 
-    /// Pieces of long answers that are ready at the same time.
+    /// The number of chunks that are ready at the same time.
     const PIECES: usize = 1_000;
 
     #[tokio::test]
@@ -53,7 +53,7 @@ mod tests {
             tokio::task::yield_now().await;
             most = most.max(written.load(Ordering::Relaxed) - before);
         }
-        assert!(most <= 4 * TURNS, "{most} pieces were written in between");
+        assert!(most <= 4 * TURNS, "{most} chunks were written in between");
         for answer in answers {
             answer.await.unwrap();
         }

@@ -1,30 +1,30 @@
-//! The place of a member's log.
+//! The location of a member's log.
 
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use crate::platform::Disk;
 
-/// Whether a log must be there.
+/// Whether the log has been created before, and must therefore exist.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Begun {
-    /// The member has never had one.
+    /// The member has never had a log.
     No,
-    /// The member has started before: without its log, it would forget what it has acknowledged.
+    /// The member has started before. Without its log, it would forget entries that it acknowledged.
     Yes,
 }
 
-/// The folder of a log, and its mark.
+/// The directory of a log, and its durability mark.
 #[derive(Clone)]
 pub struct LogFolder {
-    /// The disk that holds both.
+    /// The disk that holds the directory and the mark.
     pub disk: Arc<dyn Disk>,
-    /// Holds the segments. It exists.
+    /// The directory that holds the segments. It must exist.
     pub path: PathBuf,
-    /// The mark, outside the folder: they are not lost together.
+    /// The mark file. It is outside the directory, so that the two are not lost together.
     pub mark: PathBuf,
     /// Raft ID of the member.
     pub member: u64,
-    /// Whether a log must be there.
+    /// Whether the log must already exist.
     pub begun: Begun,
 }

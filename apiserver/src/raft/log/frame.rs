@@ -1,11 +1,11 @@
-//! A frame: the data that one fsync makes durable. The next frame is written only once the previous one is on disk. So
-//! an incomplete or garbled frame is the torn end of a log if nothing follows it, and damage if a complete frame does.
+//! A frame is the data that one fsync makes durable. The next frame is only written once the previous one is on disk.
+//! An invalid frame is therefore a torn write if nothing follows it, and corruption if a complete frame follows it.
 
 use std::ops::Range;
 
-/// Start of each frame.
+/// The first bytes of each frame.
 const MAGIC: [u8; 4] = *b"SQFR";
-/// Length of what stands before the body: magic, body length, checksum of number and body, number.
+/// The length of the frame header: magic, body length, checksum of number and body, and frame number.
 pub const HEADER: usize = 4 + 4 + 4 + 8;
 
 /// Appends a frame.
@@ -27,7 +27,7 @@ fn checksum(number: u64, body: &[u8]) -> u32 {
 /// A complete frame found in a file.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Frame {
-    /// Counts up from frame to frame, across all segments.
+    /// The frame's sequence number, consecutive across all segments.
     pub number: u64,
     /// Byte range of the body in the file.
     pub body: Range<usize>,

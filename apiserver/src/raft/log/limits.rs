@@ -1,4 +1,4 @@
-//! How large a log may become.
+//! Size limits of the Raft log.
 
 /// Limits on the size of a log.
 #[derive(Debug, Clone, Copy)]
@@ -7,14 +7,14 @@ pub struct LogLimits {
     pub segment_bytes: u64,
     /// Minimum log size for a snapshot.
     pub snapshot_bytes: u64,
-    /// Number of entries kept behind a snapshot for members that lag.
+    /// The number of entries retained before a snapshot, for members that lag.
     pub kept_entries: u64,
-    /// Length of the entries kept behind a snapshot. Whichever limit is reached first counts.
+    /// The total size of the entries retained before a snapshot. The stricter of the two limits applies.
     pub kept_bytes: usize,
-    /// Length of the entries in memory. Older ones are read from disk.
+    /// The total size of the entries cached in memory. Older entries are read from disk.
     pub held_bytes: usize,
-    /// Length of the last changes that a snapshot contains, so that watches continue after a restart: more than what is
-    /// written between two bookmarks.
+    /// The size of the change history stored in a snapshot, so that watches can resume after a restart. It must exceed
+    /// what is written between two bookmarks.
     pub history_bytes: usize,
 }
 

@@ -1,5 +1,6 @@
-//! How far the log was on disk, in a note beside its folder. A crash tears only what was never acknowledged, so a log
-//! that ends before its mark has lost entries that were: it was cut off, or replaced by an older one.
+//! The durability mark: a file next to the log directory that records how many frames have been synced. A crash can
+//! only tear frames that were never acknowledged. A log that ends before its mark has therefore lost acknowledged
+//! entries: it was truncated, or replaced by an older copy.
 
 use std::io;
 use std::ops::Range;
@@ -10,10 +11,10 @@ use crate::platform::{Disk, Note, read_all};
 
 /// The first bytes of a mark: magic and format version.
 const MAGIC: [u8; 8] = *b"SQMARK\0\x01";
-/// Magic, member ID, number of frames, checksum of all this.
+/// The length of a mark: magic, member ID, frame count and checksum.
 const LEN: usize = 8 + 8 + 8 + 4;
 
-/// The mark of a log that is open.
+/// The durability mark of an open log.
 pub struct Mark {
     note: Box<dyn Note>,
     member: u64,
@@ -29,7 +30,8 @@ impl Mark {
         Ok(Self { note, member: folder.member })
     }
 
-    /// Records that the frames below this number are on disk. A mark that a power loss takes back promises less.
+    /// Records that the first `frames` frames are durable. If a power loss reverts the mark, it only understates the
+    /// log.
     pub fn put(&mut self, frames: u64) -> io::Result<()> {
         self.note.put(&encode(self.member, frames))
     }
@@ -44,8 +46,8 @@ fn encode(member: u64, frames: u64) -> Vec<u8> {
     bytes
 }
 
-/// Reads how many frames a member's log must have. A mark that is missing or unreadable promises nothing: the log's own
-/// checks are left.
+/// Returns how many frames a member's log must have. Returns 0 if the mark is missing or corrupt, which leaves only the
+/// log's own checks.
 pub fn read(disk: &dyn Disk, path: &Path, member: u64) -> io::Result<u64> {
     let bytes = match read_all(disk, path) {
         Ok(bytes) => bytes,
@@ -67,7 +69,7 @@ pub fn read(disk: &dyn Disk, path: &Path, member: u64) -> io::Result<u64> {
 }
 
 fn unreadable(path: &Path) -> u64 {
-    tracing::warn!(file = %path.display(), "the mark of the log is damaged: a log that was cut off goes unnoticed this time");
+    tracing::warn!(file = %path.display(), "the log's durability mark is corrupt; cannot check the log for truncation");
     0
 }
 
@@ -82,7 +84,7 @@ mod tests {
     fn a_mark_reads_back_and_a_damaged_one_promises_nothing() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("log.mark");
-        assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 0, "there is none");
+        assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 0, "the mark does not exist");
         let whole = encode(7, 300);
         fs::write(&path, &whole).unwrap();
         assert_eq!(read(&LocalDisk, &path, 7).unwrap(), 300);

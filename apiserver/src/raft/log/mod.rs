@@ -1,8 +1,9 @@
-//! The log on disk: segments of checksummed frames, with one frame and one fsync for all waiting writes.
+//! The Raft log on disk: segments of checksummed frames, with one frame and one fsync for all waiting writes.
 //!
-//! `frame` defines the bytes of a frame, `record` its content, and `segment` the start of a file. `recover` reads a
-//! folder after a crash, `writer` is the only thread that writes, `mark` records how far it came, `window` knows the
-//! entries and holds the latest in memory, and `storage` is openraft's interface. `tear` damages a log on purpose. `docs/decisions/0001-own-log.md` explains why this log is our own.
+//! `frame` defines the frame format, `record` a frame's content, and `segment` the file header. `recover` reads the log
+//! after a crash, `writer` is the only thread that writes, and `mark` records how many frames are durable. `window`
+//! indexes the entries and caches the latest in memory, and `storage` implements openraft's interface. `tear` injects a
+//! torn write. `docs/decisions/0001-own-log.md` explains why Squall has its own log.
 
 mod folder;
 mod frame;

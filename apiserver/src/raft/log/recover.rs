@@ -1,4 +1,4 @@
-//! Recovers the log from the segments of a folder: its entries, the vote, and where writing continues.
+//! Recovers the log from its segments: the entries, the vote, and the position where writing resumes.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -14,7 +14,7 @@ use super::segment::{HEADER, Segment, check_header, segments_in};
 use super::window::{Location, Window};
 use crate::platform::read_all;
 
-/// The contents of a log folder.
+/// The contents of a log directory.
 #[derive(Debug)]
 pub struct Recovered {
     /// Entries, vote and last purged entry.
@@ -25,19 +25,19 @@ pub struct Recovered {
     pub next_frame: u64,
 }
 
-/// The leftovers of a crash at the end of a log.
+/// Incomplete data that a crash left at the end of a log.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Torn {
-    /// A segment without a whole header.
+    /// A segment without a complete header.
     Created(PathBuf),
-    /// A frame that is not whole begins at this offset of the last segment.
+    /// An incomplete frame starts at this offset of the last segment.
     Written(Arc<Path>, u64),
-    /// From this offset on, the last segment has only the zeros that were reserved for more frames.
+    /// From this offset on, the last segment contains only preallocated zeros.
     Reserved(Arc<Path>, u64),
 }
 
-/// Recovers the log of a folder into a window that holds `held_bytes`. Cuts off a torn end; any other damage is an error
-/// that names the file and the offset, and changes nothing.
+/// Recovers the log into a window that caches `cache_bytes`. Truncates a torn tail. Any other corruption is an error
+/// that names the file and offset, and leaves the files unchanged.
 pub fn recover(folder: &LogFolder, held_bytes: usize) -> io::Result<Recovered> {
     let disk = folder.disk.as_ref();
     let paths = segments_in(disk, &folder.path)?;
@@ -50,14 +50,14 @@ pub fn recover(folder: &LogFolder, held_bytes: usize) -> io::Result<Recovered> {
         Some(Torn::Created(path)) => disk.remove(&path)?,
         Some(Torn::Reserved(path, at)) => disk.truncate(&path, at)?,
         Some(Torn::Written(path, at)) => {
-            tracing::warn!(file = %path.display(), offset = at, "cut off the torn end of the log");
+            tracing::warn!(file = %path.display(), offset = at, "truncated the torn tail of the log");
             disk.truncate(&path, at)?;
         }
     }
     Ok(recovered)
 }
 
-/// Reads the segments of a member's log, the oldest first. Returns how the log's end is torn, if it is.
+/// Reads the segments of a member's log, oldest first. Also returns the torn tail, if any.
 pub fn read(
     segments: impl ExactSizeIterator<Item = io::Result<(PathBuf, Bytes)>>,
     member: u64,
@@ -79,13 +79,13 @@ pub fn read(
     Ok((recovered, torn))
 }
 
-/// Whether a new segment has no header yet. After a power loss, a part of a file may consist of zeros.
+/// Returns whether a new segment has no header yet. After a power loss, part of a file may read as zeros.
 fn is_unfinished(bytes: &[u8]) -> bool {
     let header = bytes.get(..HEADER);
     header.is_none_or(|header| header.iter().all(|byte| *byte == 0)) && frame::find_whole_after(bytes, 0).is_none()
 }
 
-/// Checks that the log has all that the member has ever relied on.
+/// Checks that the log still has everything that the member has acknowledged.
 fn check(folder: &LogFolder, recovered: &Recovered) -> io::Result<()> {
     let lost = |what: String| {
         let what = format!("{}: {what}; {CANNOT_RECOVER}", folder.path.display());
@@ -97,8 +97,7 @@ fn check(folder: &LogFolder, recovered: &Recovered) -> io::Result<()> {
     let promised = mark::read(folder.disk.as_ref(), &folder.mark, folder.member)?;
     if recovered.next_frame < promised {
         return lost(format!(
-            "the log ends before frame {}, but {promised} frames were on disk: it was cut off, or an older log took its \
-             place",
+            "the log ends before frame {}, but {promised} frames were on disk: it was truncated or replaced by an older log",
             recovered.next_frame
         ));
     }
@@ -110,7 +109,7 @@ fn check(folder: &LogFolder, recovered: &Recovered) -> io::Result<()> {
     Ok(())
 }
 
-/// The end of each refusal. A member that forgot something it has acknowledged may not vote.
+/// The hint at the end of every recovery error. A member that has lost acknowledged data must not vote.
 pub const CANNOT_RECOVER: &str = "this member cannot recover by itself and must not vote: remove it from its group, and add a \
                               new member in its place";
 
@@ -119,7 +118,7 @@ fn damaged(path: &Path, offset: usize, what: &str) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidData, message)
 }
 
-/// Reads the frames of a segment from an offset. Returns how its end is torn, if it is.
+/// Reads the frames of a segment from offset `start`. Returns the torn tail, if any.
 fn read_segment(
     path: PathBuf,
     bytes: &Bytes,
@@ -256,14 +255,14 @@ mod tests {
                 bytes[at] ^= 0x20;
                 fs::write(path, bytes).unwrap();
                 match outcome(folder.path()) {
-                    Ok(left) => assert!(at >= torn_from && left == 11, "byte {at} of {} went unseen", path.display()),
+                    Ok(left) => assert!(at >= torn_from && left == 11, "byte {at} of {} was not detected", path.display()),
                     Err(error) => {
                         assert!(at < torn_from && error.contains(&path.display().to_string()), "byte {at}: {error}");
                     }
                 }
             }
         }
-        // A truncated segment in the middle of the log is damage, wherever it is cut.
+        // A truncated segment in the middle of the log is corruption, at any length.
         let (first, _) = &files[0];
         write_log(folder.path());
         let whole = fs::read(first).unwrap();
@@ -288,7 +287,7 @@ mod tests {
                     found.as_ref().is_err_and(|error| error.contains("but 11 frames were on disk")),
                     "{len}: {found:?}"
                 );
-                assert_eq!(fs::read(last).unwrap().len(), len, "a refusal changes nothing");
+                assert_eq!(fs::read(last).unwrap().len(), len, "a failed recovery changes nothing");
             } else {
                 assert_eq!(found, Ok(11), "only the frame that was torn is gone: {len}");
             }

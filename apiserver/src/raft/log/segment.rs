@@ -1,4 +1,4 @@
-//! The files of a log: their names, and the bytes with which each begins.
+//! Log segment files: their names and headers.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -8,17 +8,17 @@ use crate::platform::Disk;
 
 /// The first bytes of each segment, before the format version.
 const MAGIC: [u8; 7] = *b"SQLOG\0\0";
-/// The format version without a member ID. It is still read.
+/// The format version without a member ID. It can still be read.
 const ANONYMOUS: u8 = 1;
 /// The format version with a member ID.
 const OWNED: u8 = 2;
-/// Length of the header of a segment that is written now: magic, format version, member ID.
+/// The header length in the current format: magic, format version, member ID.
 pub const HEADER: usize = 7 + 1 + 8;
 
 /// An existing segment.
 #[derive(Debug)]
 pub struct Segment {
-    /// File that holds it.
+    /// The segment's file.
     pub path: Arc<Path>,
     /// Largest index of its entries; `None` without entries.
     pub max_index: Option<u64>,
@@ -29,7 +29,7 @@ pub fn segment_path(folder: &Path, first_frame: u64) -> PathBuf {
     folder.join(format!("{first_frame:020}.log"))
 }
 
-/// Returns the segments of a folder, the oldest first.
+/// Returns the segments in a directory, oldest first.
 pub fn segments_in(disk: &dyn Disk, folder: &Path) -> io::Result<Vec<PathBuf>> {
     let mut paths = disk.files(folder)?;
     paths.retain(|path| path.extension().is_some_and(|extension| extension == "log"));
@@ -45,14 +45,14 @@ pub fn header(member: u64) -> [u8; HEADER] {
     bytes
 }
 
-/// Checks the header of a member's segment and returns its length. The error says what is wrong.
+/// Validates the header of a member's segment and returns its length.
 pub fn check_header(bytes: &[u8], member: u64) -> Result<usize, String> {
     match bytes.strip_prefix(&MAGIC) {
         Some([ANONYMOUS, ..]) => Ok(const { MAGIC.len() + 1 }),
         Some([OWNED, rest @ ..]) => match rest.first_chunk().copied().map(u64::from_le_bytes) {
             Some(owner) if owner == member => Ok(HEADER),
             Some(owner) => Err(format!("it belongs to member {owner}, not to {member}")),
-            None => Err("its header is cut off".to_owned()),
+            None => Err("its header is truncated".to_owned()),
         },
         Some([version, ..]) => {
             Err(format!("it has format version {version}, but this apiserver reads up to version {OWNED}"))

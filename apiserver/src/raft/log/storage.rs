@@ -1,4 +1,4 @@
-//! openraft's interface to the log: reads entries from memory and leaves writes to the writer's thread.
+//! Implements openraft's log storage. Reads are served from memory when possible, and writes go to the writer thread.
 
 use std::fmt::Debug;
 use std::io;
@@ -21,7 +21,7 @@ use crate::metrics::Timer;
 use crate::platform::{Disk, Work, waited};
 use crate::raft::types::{Entry, LogId, TypeConfig, Vote};
 
-/// Maximum length of the entries that are read for one append or one step of applying, unless the first one is longer.
+/// The maximum size of the entries read for one append or one apply step. A larger first entry is still read.
 const READ_BYTES: usize = 2 << 20;
 
 /// The log of one member.
@@ -33,7 +33,7 @@ pub struct LogStorage {
 }
 
 impl LogStorage {
-    /// Reads the folder, which must exist, and starts the writer, which records the duration of its fsyncs.
+    /// Recovers the log from its directory, which must exist, and starts the writer. `fsync` records fsync durations.
     pub fn open(folder: LogFolder, limits: LogLimits, fsync: Timer) -> io::Result<Self> {
         let recovered = recover(&folder, limits.held_bytes)?;
         let disk = folder.disk.clone();
@@ -55,7 +55,8 @@ impl LogStorage {
         self.window().purged
     }
 
-    /// Returns the last entry to purge so that `kept_bytes` stay behind a snapshot; see [`Window::purgeable`].
+    /// Returns the last entry to purge so that at most `retained_bytes` remain before a snapshot; see
+    /// [`Window::purgeable`].
     pub fn purgeable(&self, snapshot: u64, kept_bytes: usize) -> Option<u64> {
         self.window().purgeable(snapshot, kept_bytes)
     }
@@ -90,7 +91,7 @@ impl LogStorage {
     }
 }
 
-/// Reads the entries that are only on disk, away from the threads that serve requests.
+/// Reads the entries that are only on disk, off the threads that serve requests.
 async fn fetch(disk: &Arc<dyn Disk>, found: Vec<Found>) -> io::Result<Vec<Entry>> {
     let read = |disk: &dyn Disk, found: Vec<Found>| {
         let entries = found.into_iter().map(|found| match found {
@@ -106,7 +107,7 @@ async fn fetch(disk: &Arc<dyn Disk>, found: Vec<Found>) -> io::Result<Vec<Entry>
     waited(disk.as_ref(), Work::Waited, move || read(worker.as_ref(), found)).await
 }
 
-/// Returns the indexes of a range, from the first to the one after the last.
+/// Converts range bounds to a half-open range of indexes.
 fn indexes(range: &impl RangeBounds<u64>) -> Range<u64> {
     let start = match range.start_bound() {
         Bound::Included(index) => *index,
@@ -133,7 +134,7 @@ impl RaftLogReader<TypeConfig> for LogStorage {
         self.read(start..end, READ_BYTES).await
     }
 
-    /// Reads a little at a time: a member that catches up may have to apply more than fits into memory.
+    /// Reads in batches, because a member that catches up may have to apply more than fits in memory.
     async fn entries_stream<RB: RangeBounds<u64> + Clone + Debug + OptionalSend>(
         &mut self,
         range: RB,
@@ -184,8 +185,8 @@ impl RaftLogStorage<TypeConfig> for LogStorage {
     }
 
     async fn purge(&mut self, log_id: LogId) -> io::Result<()> {
-        // Nothing depends on its durability: after a crash, the entries reappear and are purged again. openraft takes
-        // many small steps and would wait for the disk at each one.
+        // A purge need not be durable: after a crash, the entries reappear and are purged again. openraft purges in
+        // many small steps, and would otherwise wait for the disk at each one.
         self.submit(vec![Record::Purge(log_id)], Done::Nobody).await
     }
 }

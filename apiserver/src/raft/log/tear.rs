@@ -1,4 +1,4 @@
-//! Tears a log: the fault of a power cut in the middle of a write.
+//! Injects a torn write into a log, as a power loss during a write would.
 
 use std::fs::File;
 use std::io::{self, Write};
@@ -8,7 +8,7 @@ use super::frame;
 use super::segment::segments_in;
 use crate::platform::Disk;
 
-/// How much of the frame's header is written.
+/// The number of bytes of the frame header that are written.
 const WRITTEN: usize = 13;
 
 /// Appends the beginning of a frame to the last segment of a log that no process has open.

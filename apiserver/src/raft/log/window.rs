@@ -1,5 +1,5 @@
-//! The log as readers see it: every entry that is not purged. The latest payloads are in memory, up to a number of
-//! bytes; older ones are read from the segments again.
+//! The in-memory index of all log entries that are not purged. The latest payloads are cached, up to a byte limit.
+//! Older payloads are read back from the segments.
 
 use std::collections::VecDeque;
 use std::io;
@@ -16,7 +16,7 @@ use crate::raft::types::{Entry, LogId, Payload, Vote};
 /// Where an entry's record is on disk, and its checksum.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Location {
-    /// Segment that holds it.
+    /// The segment that holds the record.
     pub segment: Arc<Path>,
     /// Offset of the record in the segment, in bytes.
     pub offset: u64,
@@ -27,7 +27,7 @@ pub struct Location {
 }
 
 impl Location {
-    /// Returns the place of a record that starts at `start` of a frame's body, which starts at `body` of the segment.
+    /// Returns the location of a record at offset `start` in a frame body, which is at offset `body` in the segment.
     pub fn new(segment: Arc<Path>, body: u64, record: &[u8], start: usize) -> Self {
         Self {
             segment,
@@ -37,7 +37,7 @@ impl Location {
         }
     }
 
-    /// Reads the entry again. A record that has changed is an error that names the segment and the offset.
+    /// Reads the entry from disk. A checksum mismatch is an error that names the segment and the offset.
     pub fn read(&self, disk: &dyn Disk) -> io::Result<Entry> {
         let bytes = Bytes::from(disk.read_at(&self.segment, self.offset, self.len)?);
         if crc32fast::hash(&bytes) == self.checksum
@@ -50,7 +50,7 @@ impl Location {
     }
 }
 
-/// An entry of the log. It has a payload or a place, and both while it is in memory and on disk.
+/// A log entry. It has a cached payload, a location on disk, or both.
 #[derive(Debug)]
 struct Slot {
     id: LogId,
@@ -60,12 +60,12 @@ struct Slot {
     place: Option<Location>,
 }
 
-/// An entry that was found.
+/// The result of looking up an entry.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Found {
-    /// It is in memory.
+    /// The entry is cached in memory.
     Here(Entry),
-    /// Its payload is only on disk.
+    /// The payload is only on disk.
     OnDisk(LogId, Location),
 }
 
@@ -76,18 +76,18 @@ pub struct Window {
     pub vote: Option<Vote>,
     /// The last purged entry.
     pub purged: Option<LogId>,
-    /// The entries after it, without gaps.
+    /// The entries after `purged`, without gaps.
     slots: VecDeque<Slot>,
-    /// Number of slots at the front without a payload.
+    /// The number of slots at the front whose payloads have been evicted.
     released: usize,
     /// Total length of the payloads in memory.
     held_bytes: usize,
-    /// Payloads on disk beyond this length are released, oldest first.
+    /// The cache limit. Beyond it, payloads that are on disk are evicted, oldest first.
     max_bytes: usize,
 }
 
 impl Window {
-    /// Creates an empty window that holds `max_bytes` of payloads, and those that are not on disk yet.
+    /// Creates an empty window that caches `max_bytes` of payloads, plus any that are not on disk yet.
     pub fn new(max_bytes: usize) -> Self {
         Self { vote: None, purged: None, slots: VecDeque::new(), released: 0, held_bytes: 0, max_bytes }
     }
@@ -102,7 +102,7 @@ impl Window {
         self.slots.back().map(|slot| slot.id).or(self.purged)
     }
 
-    /// Applies a record. Refuses an entry that leaves a gap.
+    /// Applies a record. Rejects an entry that would leave a gap.
     pub fn apply(&mut self, record: Record) -> io::Result<()> {
         match record {
             Record::Append(entry) => self.append(entry)?,
@@ -146,7 +146,7 @@ impl Window {
         }
     }
 
-    /// Records that an entry is on disk. Its index may hold another entry by now.
+    /// Records an entry's location on disk, unless another entry has replaced it.
     pub fn written(&mut self, id: LogId, place: Location) {
         let position = self.position(id.index);
         if let Some(slot) = self.slots.get_mut(position).filter(|slot| slot.id == id) {
@@ -169,8 +169,7 @@ impl Window {
         usize::try_from(index.saturating_sub(self.first_index())).unwrap_or(usize::MAX)
     }
 
-    /// Finds the entries of a range of indexes. Stops when they reach `max_bytes`, but finds at least one if the range
-    /// has one.
+    /// Looks up a range of entries. Stops at `max_bytes`, but returns at least one entry if the range has any.
     pub fn find(&self, range: Range<u64>, max_bytes: usize) -> Vec<Found> {
         let clamped = |index| self.position(index).min(self.slots.len());
         let (start, end) = (clamped(range.start), clamped(range.end));
@@ -183,8 +182,8 @@ impl Window {
         within.filter_map(Slot::found).collect()
     }
 
-    /// Returns the last entry to purge so that the entries up to `snapshot` are at most `kept_bytes` long; `None` if they
-    /// are already.
+    /// Returns the last entry to purge so that the entries up to `snapshot` take at most `retained_bytes`, or `None` if
+    /// they already do.
     pub fn purgeable(&self, snapshot: u64, kept_bytes: usize) -> Option<u64> {
         let covered = self.slots.iter().take_while(|slot| slot.id.index <= snapshot);
         let mut bytes: usize = covered.clone().map(|slot| slot.bytes).sum();
@@ -235,7 +234,7 @@ mod tests {
         Location { segment: Path::new("segment").into(), offset, len: 10, checksum: 0 }
     }
 
-    /// A window of the entries 0 to 9 of 10 bytes each, of which 25 bytes may stay in memory.
+    /// Returns a window with the entries 0 to 9, of 10 bytes each, and a cache limit of 25 bytes.
     fn filled() -> Window {
         let mut window = Window::new(25);
         (0..10).for_each(|index| window.append(entry(index)).unwrap());
@@ -260,7 +259,7 @@ mod tests {
     fn a_payload_leaves_memory_only_once_it_is_on_disk() {
         let mut window = filled();
         assert_eq!((on_disk(&window), window.held_bytes), (vec![], 100), "nothing is on disk");
-        // Out of order: the oldest one is still waiting.
+        // Written out of order: entry 0 is not on disk yet.
         window.written(id(1), place(1));
         assert_eq!(on_disk(&window), [] as [u64; 0]);
         (0..10).for_each(|index| window.written(id(index), place(index)));

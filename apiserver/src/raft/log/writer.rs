@@ -24,13 +24,13 @@ use crate::raft::types::{LogId, TypeConfig, Vote};
 
 /// Maximum size of a frame; further jobs wait for the next one.
 const FRAME_BYTES: usize = 4 << 20;
-/// Length of the zeros that are written ahead of short frames. A sync of a file that has not grown need not write its
+/// The number of zero bytes preallocated after a short frame. Syncing a file that has not grown does not write its
 /// metadata, and takes little more than half the time.
 const RESERVE: u64 = 64 << 10;
-/// The first of so many parts of a segment gets none, so that zeros are never much of a log.
+/// The first 1/N of a segment is not preallocated, so that zeros never make up much of a log.
 const UNRESERVED: u64 = 128;
-/// Maximum number of waiting jobs. Their bytes are bounded where they come from: a leader has few bytes of writes under way
-/// (`in_flight.rs`), and sends few bytes that are unanswered (`pipe.rs`).
+/// The maximum number of waiting jobs. Their size is limited upstream: a leader limits the bytes of its writes in
+/// flight (`in_flight.rs`) and of its unacknowledged appends (`pipe.rs`).
 const QUEUE: usize = 4_096;
 
 /// Records to write, and the waiter to notify once they are on disk.
@@ -62,7 +62,8 @@ impl Done {
     }
 }
 
-/// Starts the writer. It ends when the sender is dropped, or after an error. It tells the window where each entry is.
+/// Starts the writer, which records the location of each entry in the window. It exits when the sender is dropped, or
+/// after an error.
 pub fn start(
     folder: LogFolder,
     recovered: Recovered,
@@ -98,7 +99,7 @@ struct Writer {
     mark: Mark,
     file: Option<Box<dyn Output>>,
     bytes: u64,
-    /// Length of the open segment with the zeros at its end.
+    /// The length of the open segment, including preallocated zeros.
     reserved: u64,
     /// A segment is closed when it reaches this size.
     segment_bytes: u64,
@@ -111,13 +112,13 @@ struct Writer {
     fsync: Timer,
 }
 
-/// A frame that is being collected.
+/// The body of the frame that is being built.
 #[derive(Default)]
 struct Body {
     bytes: Vec<u8>,
-    /// The entries in it, and where.
+    /// The entries in the body, with their byte ranges.
     entries: Vec<(LogId, Range<usize>)>,
-    /// The writes in them, if they are traced.
+    /// The spans of the traced writes in these entries.
     spans: Vec<Span>,
 }
 
@@ -180,7 +181,7 @@ impl Writer {
         file.write_all(&bytes)?;
         let end = self.bytes.saturating_add(bytes.len() as u64);
         if end > self.reserved.max(self.segment_bytes / UNRESERVED) && bytes.len() as u64 <= RESERVE / 8 {
-            // Not beyond the size at which a segment is closed: only the last one may end with zeros.
+            // Do not preallocate beyond the segment size limit: only the last segment may end with zeros.
             let room = RESERVE.min(self.segment_bytes.saturating_sub(end));
             file.reserve(usize::try_from(room).map_err(io::Error::other)?)?;
             self.reserved = end.saturating_add(room);
@@ -208,7 +209,8 @@ impl Writer {
         match self.segments.last() {
             None => self.start_segment(),
             Some(segment) => {
-                // A killed process may have written data without syncing it. This process has read it and relies on it.
+                // A killed process may have left unsynced data. This process has read that data and relies on it, so
+                // sync it now.
                 let mut file = self.folder.disk.append(&segment.path)?;
                 file.sync()?;
                 self.folder.disk.sync_folder(&self.folder.path)?;

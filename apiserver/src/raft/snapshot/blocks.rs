@@ -13,7 +13,7 @@ const MAGIC: [u8; 8] = {
 };
 /// A block is written when it reaches this size.
 const BLOCK_BYTES: usize = 256 << 10;
-/// Maximum size of a block. A larger length is damage, not a reason to allocate.
+/// The maximum size of a block. A larger length is treated as corruption instead of being allocated.
 const MAX_BLOCK_BYTES: usize = 64 << 20;
 
 /// Writes blocks of length-prefixed items.
@@ -59,7 +59,7 @@ impl<W: Write> BlockWriter<W> {
     }
 }
 
-/// Reads the items of a file and calls `take` with each.
+/// Reads the items of a file and calls `on_item` with each.
 pub fn read_items(mut input: impl Read, mut take: impl FnMut(&[u8]) -> io::Result<()>) -> io::Result<()> {
     let mut offset = MAGIC.len();
     let mut magic = [0; MAGIC.len()];
@@ -90,7 +90,7 @@ pub fn read_items(mut input: impl Read, mut take: impl FnMut(&[u8]) -> io::Resul
         let mut rest = block.as_slice();
         while let Some((len, tail)) = rest.split_first_chunk() {
             let item =
-                tail.get(..u32::from_le_bytes(*len) as usize).ok_or_else(|| damaged(offset, "an item is cut off"))?;
+                tail.get(..u32::from_le_bytes(*len) as usize).ok_or_else(|| damaged(offset, "an item is truncated"))?;
             take(item)?;
             rest = &tail[item.len()..];
         }

@@ -15,12 +15,12 @@ use crate::raft::types::SnapshotMeta;
 use crate::store::{Change, Entry, Outcome, RequestId, Requests, State};
 
 const BUFFER_BYTES: usize = 256 << 10;
-/// After each step, the writer rests for this many times as long, to leave the disk to others.
+/// After each sync, the writer sleeps for this multiple of the sync's duration, to leave the disk to other writers.
 const REST: u32 = 2;
 /// Maximum number of unsynced bytes.
 const STEP_BYTES: usize = 1 << 20;
 
-/// Largest revision of a snapshot. No cluster comes near, and the state can count on from here.
+/// The maximum revision of a snapshot. No real cluster comes close, and the revision cannot overflow from here.
 const MAX_REVISION: u64 = 1 << 48;
 
 /// The first item: everything except entries and requests.
@@ -87,15 +87,15 @@ pub struct Contents {
     pub meta: SnapshotMeta,
     /// State at that log ID.
     pub state: State,
-    /// Remembered requests.
+    /// The outcomes of recent requests, for deduplication.
     pub requests: Requests,
-    /// The last changes before it, oldest first, so that watches continue after a restart.
+    /// The most recent changes, oldest first, so that watches can resume after a restart.
     pub changes: Vec<Change>,
 }
 
 impl Contents {
-    /// Checks that a group can go on from here, and that readers can read every object. A snapshot that this cluster did
-    /// not write may hold anything.
+    /// Checks that a group can continue from this snapshot, and that every object decodes. A snapshot from outside this
+    /// cluster may contain anything.
     pub fn check(&self) -> io::Result<()> {
         let membership = self.meta.last_membership.log_id();
         self.meta.last_log_id.iter().chain(membership).try_for_each(check::log_id).map_err(invalid)?;
@@ -159,7 +159,7 @@ fn stored(key: &str, entry: &Entry) -> StoredEntry {
     }
 }
 
-/// Returns an entry whose value has a buffer of its own.
+/// Returns an entry whose value is copied into its own buffer.
 fn entry_of(stored: &StoredEntry) -> Entry {
     Entry {
         value: Bytes::copy_from_slice(&stored.value),
@@ -168,8 +168,8 @@ fn entry_of(stored: &StoredEntry) -> Entry {
     }
 }
 
-/// A file that is synced in small steps as it grows, with rests between them. Otherwise the log's fsyncs, which all
-/// writers wait for, would wait for the snapshot's on the same disk.
+/// A file that is synced in small steps, with pauses in between. Otherwise one large fsync would delay the log's fsyncs
+/// on the same disk, and with them all writes.
 struct Steady {
     file: Box<dyn Output>,
     unsynced: usize,
@@ -197,13 +197,13 @@ impl io::Write for Steady {
     }
 }
 
-/// Reads a snapshot. Damage is an error that names the file.
+/// Reads a snapshot. If the file is corrupt, the error names it.
 pub fn read(disk: &dyn Disk, path: &Path) -> io::Result<Contents> {
     let named = |error: io::Error| io::Error::new(error.kind(), format!("snapshot {}: {error}", path.display()));
     read_from(BufReader::new(disk.read(path).map_err(named)?)).map_err(named)
 }
 
-/// Reads the bytes of a snapshot.
+/// Parses a snapshot from a reader.
 pub fn read_from(input: impl Read) -> io::Result<Contents> {
     let mut contents: Option<Contents> = None;
     read_items(input, |bytes| match &mut contents {

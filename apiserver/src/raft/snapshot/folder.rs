@@ -1,4 +1,4 @@
-//! The snapshot folder: the newest complete snapshot counts, all others are leftovers.
+//! The snapshot directory. Only the newest complete snapshot is used.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -10,29 +10,29 @@ use parking_lot::Mutex;
 use super::file::{Contents, read};
 use crate::platform::Disk;
 
-/// The snapshot folder of one member.
+/// The snapshot directory of one member.
 #[derive(Clone)]
 pub struct SnapshotFolder {
     disk: Arc<dyn Disk>,
     path: PathBuf,
     /// Numbers the temporary files.
     next: Arc<AtomicU64>,
-    /// Held while a file becomes a snapshot and others go: a snapshot may be built and another one installed at the same
-    /// time.
+    /// Held while a snapshot is committed and older ones are removed, because one snapshot may be built while another
+    /// is installed.
     keeping: Arc<Mutex<()>>,
 }
 
 /// A complete snapshot.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Kept {
-    /// File that holds it. It goes when a newer one is kept.
+    /// The snapshot's file. It is removed when a newer snapshot is committed.
     pub path: PathBuf,
-    /// Its length in bytes.
+    /// The file's length in bytes.
     pub bytes: u64,
 }
 
 impl SnapshotFolder {
-    /// Opens the folder and removes incomplete files that a crash left.
+    /// Opens the directory and removes incomplete files that a crash left.
     pub fn open(disk: Arc<dyn Disk>, path: &Path) -> io::Result<Self> {
         disk.create_folder(path)?;
         for file in disk.files(path)? {
@@ -40,12 +40,13 @@ impl SnapshotFolder {
                 disk.remove(&file)?;
             }
         }
-        // A killed process may have renamed a snapshot without syncing the folder. Now this one relies on it.
+        // A killed process may have renamed a snapshot without syncing the directory. This process relies on it, so
+        // sync now.
         disk.sync_folder(path)?;
         Ok(Self { disk, path: path.to_owned(), next: Arc::default(), keeping: Arc::default() })
     }
 
-    /// Returns the disk that holds the folder.
+    /// Returns the disk that holds the directory.
     #[must_use]
     pub fn disk(&self) -> &Arc<dyn Disk> {
         &self.disk
@@ -65,7 +66,7 @@ impl SnapshotFolder {
         self.path.join(format!("{}.tmp", self.next.fetch_add(1, Ordering::Relaxed)))
     }
 
-    /// Makes a written file the newest snapshot, of the entries up to `index`, and removes older snapshots.
+    /// Commits a temporary file as the snapshot of the entries up to `index`, and removes older snapshots.
     pub fn keep(&self, temporary: &Path, index: u64) -> io::Result<Kept> {
         let _keeping = self.keeping.lock();
         let path = self.path.join(format!("{index:020}.snapshot"));
@@ -90,7 +91,7 @@ mod tests {
     use super::*;
     use crate::platform::LocalDisk;
 
-    /// A member that was far behind installs a snapshot while it writes one of its own.
+    /// Models a lagging member that installs a snapshot while it is building its own.
     #[test]
     fn snapshots_that_are_kept_at_the_same_time_do_not_remove_each_other() {
         let folder = tempfile::tempdir().unwrap();

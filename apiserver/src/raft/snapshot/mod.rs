@@ -1,4 +1,5 @@
-//! Whole states on disk: written to a temporary file, checksummed, renamed. Members that lag too far get the same file.
+//! Snapshots of the whole state. Each is written to a checksummed temporary file and then renamed. Members that lag too
+//! far behind receive the same file.
 
 mod blocks;
 mod file;
