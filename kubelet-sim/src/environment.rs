@@ -1,4 +1,4 @@
-//! The environment of a container: its variables, and their values in its command. Pure functions.
+//! Computes a container's environment variables and expands them in its command. Performs no I/O.
 
 use std::collections::{BTreeMap, HashMap};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -7,32 +7,32 @@ use squall_api::core::v1::{Container, EnvVarSource, Pod, ResourceFieldSelector};
 use squall_api::quantity::{self, Milli};
 use squall_proto::resource::Quantity;
 
-/// Where a real program finds the cluster's name server.
+/// The address of the cluster DNS server, as seen by a real program.
 pub const NAME_SERVER: SocketAddrV4 = SocketAddrV4::new(Ipv4Addr::new(169, 254, 1, 10), 53);
 
-/// The sources of a container's variables: the contents of config maps and secrets by their names, and services.
+/// The sources of a container's environment variables: config maps and secrets by name, and Service links.
 #[derive(Debug, Clone, Default)]
 pub struct Contents {
     /// The data of config maps.
     pub config_maps: HashMap<String, BTreeMap<String, String>>,
     /// The data of secrets.
     pub secrets: HashMap<String, BTreeMap<String, String>>,
-    /// The variables that lead to services.
+    /// The Service link variables.
     pub service_links: Vec<(String, String)>,
 }
 
-/// The values that the downward API adds to those of the pod's object.
+/// The downward API values that do not come from the pod object.
 #[derive(Debug, Clone, Copy)]
 pub struct Downward<'a> {
     /// The address of the pod.
     pub pod_ip: &'a str,
     /// The address of the node.
     pub host_ip: &'a str,
-    /// The processors and the memory of the node, for a container without limits.
+    /// The node's CPU and memory capacity, used for containers without limits.
     pub node: (Milli, Milli),
 }
 
-/// Returns the name of a pod's host with its domain, if it has one (Kubernetes: `GeneratePodHostNameAndDomain`).
+/// Returns the fully qualified host name of a pod, if it has a subdomain (Kubernetes: `GeneratePodHostNameAndDomain`).
 #[must_use]
 pub fn whole_host_name(pod: &Pod) -> Option<String> {
     let (spec, meta) = (&pod.spec, &pod.metadata);
@@ -41,7 +41,8 @@ pub fn whole_host_name(pod: &Pod) -> Option<String> {
     has_domain.then(|| format!("{host}.{}.{}.svc.cluster.local", spec.subdomain, meta.namespace))
 }
 
-/// Returns the text of a pod's `resolv.conf` (Kubernetes: `GetPodDNS`). A node has no name server but that of the cluster.
+/// Returns the contents of a pod's `resolv.conf` (Kubernetes: `GetPodDNS`). The cluster DNS server is also the node's
+/// only name server.
 #[must_use]
 pub fn resolver(pod: &Pod) -> String {
     let (mut servers, mut searches, mut options) = (Vec::new(), Vec::new(), BTreeMap::new());
@@ -78,7 +79,7 @@ pub fn whole(amount: &Quantity) -> Option<u64> {
     u64::try_from(quantity::parse(amount)?.0 / 1_000).ok().filter(|units| *units > 0)
 }
 
-/// Returns the variables of a container, in their order. Later ones may refer to earlier ones.
+/// Returns the environment variables of a container, in order. Later variables may refer to earlier ones.
 #[must_use]
 pub fn variables(
     pod: &Pod,
@@ -87,7 +88,7 @@ pub fn variables(
     downward: Downward<'_>,
 ) -> Vec<(String, String)> {
     let mut known = contents.service_links.clone();
-    // Without one of its own, the pod's name is that of its host. On the network of its node, it has the node's.
+    // `HOSTNAME` defaults to the pod name, so it is only set here if it differs. A host network pod uses the node name.
     let host = if pod.spec.host_network { &pod.spec.node_name } else { &pod.spec.hostname };
     let whole = whole_host_name(pod).filter(|_| pod.spec.set_hostname_as_fqdn == Some(true));
     if let Some(host) = whole.or_else(|| Some(host.clone()).filter(|host| !host.is_empty())) {
@@ -120,17 +121,18 @@ fn set(known: &mut Vec<(String, String)>, name: String, value: String) {
     }
 }
 
-/// Puts the values of variables into a text: `$(NAME)`. `$$` is a dollar sign, and an unknown name stays as it is.
+/// Expands `$(NAME)` references in `text`. `$$` is a literal dollar sign, and references to unknown names are left
+/// unchanged.
 #[must_use]
 pub fn expand(text: &str, variables: &[(String, String)]) -> String {
     let mut value = |name: &str| variables.iter().find(|(known, _)| known == name).map(|(_, value)| value.clone());
     expand_with(text, &mut value)
 }
 
-/// Does the same with the values that a function returns.
+/// Like [`expand`], but looks up the values with a function.
 pub fn expand_with(text: &str, value: &mut dyn FnMut(&str) -> Option<String>) -> String {
     let (mut expanded, mut rest) = (String::with_capacity(text.len()), text);
-    // Without it, each opening parenthesis would be followed to the end of the text.
+    // Remember when no `)` is left, so each further `$(` does not rescan the rest of the text.
     let mut closes = true;
     while let Some((before, after)) = rest.split_once('$') {
         expanded.push_str(before);
@@ -177,7 +179,7 @@ fn of_source(
     key(&contents.secrets, &selector.local_object_reference.name, &selector.key)
 }
 
-/// Returns a field of a pod as a text; `None` if there is no such field.
+/// Returns a pod field as a string, or `None` if the field is not supported.
 #[must_use]
 pub fn of_field(path: &str, pod: &Pod, downward: Downward<'_>) -> Option<String> {
     let metadata = &pod.metadata;
@@ -203,8 +205,8 @@ fn listed(map: &BTreeMap<String, String>) -> String {
     map.iter().map(|(key, value)| format!("{key}={value:?}")).collect::<Vec<_>>().join("\n")
 }
 
-/// Returns a resource of a container as a text. Kubernetes: rounded up to whole divisors. Without a limit, a container may
-/// use the node.
+/// Returns a container resource as a string. As in Kubernetes, the value is rounded up to a multiple of the divisor,
+/// and a missing limit defaults to the node's capacity.
 #[must_use]
 pub fn of_resource(selector: &ResourceFieldSelector, container: &Container, downward: Downward<'_>) -> Option<String> {
     let (list, name) = selector.resource.split_once('.')?;

@@ -1,14 +1,15 @@
-//! A simulated kubelet and its runtime.
+//! A simulated kubelet and its container runtime.
 //!
-//! A node is two processes: the `agent` is the kubelet, which manages the pods bound to its node and reports on them;
-//! the `runtime` runs the containers and the service data plane. They communicate over a Unix socket, so that a kubelet
-//! can die while its pods keep serving.
+//! A node consists of two processes. The `agent` is the kubelet: it manages the pods bound to its node and reports
+//! their status. The `runtime` runs the containers and the Service data plane. The two communicate over a Unix socket,
+//! so pods keep serving if the kubelet dies.
 //!
-//! A runtime that runs real programs has a third process, their `keeper`.
+//! A runtime that runs real programs starts a third process, the sandbox supervisor.
 //!
-//! A `crowd` is many nodes in one process: the same kubelets and runtimes, with one connection for all of them.
+//! The `multi_node` kubelet runs many nodes in one process. It uses the same kubelet and runtime code, and shares one
+//! API server connection between the nodes.
 
-// This crate reads numbers from outside. Tests may count on their own.
+// This crate does arithmetic on untrusted input, so overflow must be handled. Tests are exempt.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod agent;

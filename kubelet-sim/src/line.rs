@@ -1,4 +1,5 @@
-//! The line between a node and everything else. In a process with many nodes, it can be cut for one of them.
+//! The simulated network link between a node and everything else. In the multi-node kubelet, each node's link can be
+//! cut individually.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -6,57 +7,57 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use tokio::sync::watch;
 
-/// The line of one node. Clones are the same line.
+/// The network link of one node. Clones refer to the same link.
 #[derive(Clone)]
 pub struct Line {
-    /// The number of cuts.
+    /// The number of active cuts.
     cuts: Arc<watch::Sender<usize>>,
-    /// How often something was held.
+    /// The number of operations that had to wait for the link.
     held: Arc<AtomicU64>,
 }
 
 impl Line {
-    /// Creates a line that carries everything.
+    /// Creates a link that is up.
     pub fn new() -> Self {
         Self { cuts: Arc::new(watch::Sender::new(0)), held: Arc::default() }
     }
 
-    /// Cuts the line. Nothing is lost: whatever is under way waits.
+    /// Cuts the link. Operations in progress are paused, not dropped.
     pub fn cut(&self) {
         self.cuts.send_modify(|cuts| *cuts = cuts.saturating_add(1));
     }
 
-    /// Mends one cut.
+    /// Heals one cut.
     pub fn mend(&self) {
         self.cuts.send_modify(|cuts| *cuts = cuts.saturating_sub(1));
     }
 
-    /// Returns how often something was held so far.
+    /// Returns the number of operations that have had to wait for the link.
     pub fn held(&self) -> u64 {
         self.held.load(Ordering::Relaxed)
     }
 
-    /// Whether it is cut now.
+    /// Returns whether the link is currently cut.
     pub fn is_cut(&self) -> bool {
         *self.cuts.borrow() > 0
     }
 
-    /// Waits until the line carries.
+    /// Waits until the link is up.
     pub async fn open(&self) {
         if self.is_cut() {
             self.held.fetch_add(1, Ordering::Relaxed);
-            // The sender lives as long as this line.
+            // This cannot fail: the sender lives as long as the link.
             drop(self.cuts.subscribe().wait_for(|cuts| *cuts == 0).await);
         }
     }
 
-    /// Waits until the line is cut.
+    /// Waits until the link is cut.
     pub async fn closed(&self) {
-        // The sender lives as long as this line.
+        // This cannot fail: the sender lives as long as the link.
         drop(self.cuts.subscribe().wait_for(|cuts| *cuts > 0).await);
     }
 
-    /// Does some work whenever the line carries: while it is cut, the work stands still.
+    /// Runs `work`, pausing it whenever the link is cut.
     pub async fn carry<T>(&self, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);
         let mut news = self.cuts.subscribe();
@@ -97,7 +98,7 @@ mod tests {
             }
         };
         tokio::join!(cut, line.carry(steps));
-        // The second step began before the cut and had ended when the line was mended; only the third was left.
+        // The second sleep started before the cut and expired during it, so only the third remained after the heal.
         assert_eq!((start.elapsed(), line.held()), (Duration::from_millis(10_800), 1));
     }
 }

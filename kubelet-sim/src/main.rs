@@ -1,10 +1,10 @@
-//! The process of a kubelet or of a runtime.
+//! The entry point of the `kubelet-sim` binary.
 
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// With glibc's allocator, a process with many nodes spent a third of its time in it.
+/// Replaces glibc's allocator, in which a multi-node kubelet spent a third of its time.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

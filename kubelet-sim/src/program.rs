@@ -1,4 +1,4 @@
-//! The program `kubelet-sim`: a kubelet, or the runtime beside it.
+//! The command line of the `kubelet-sim` binary, which runs a kubelet or its runtime.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -23,34 +23,34 @@ struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Role {
-    /// Run the kubelet, which manages the pods of its node and reports on them, or those of many nodes
+    /// Run the kubelet for one or many nodes, which manages their pods and reports their status
     Agent {
         #[command(flatten)]
         agent: KubeletFlags,
         #[command(flatten)]
         process: ProcessFlags,
     },
-    /// Run the runtime, which runs the containers and forwards connections to services
+    /// Run the container runtime, which runs containers and proxies connections to Services
     Runtime {
         #[command(flatten)]
         runtime: RuntimeFlags,
         #[command(flatten)]
         process: ProcessFlags,
     },
-    /// Check whether an image catalogue is valid
+    /// Validate an image catalog
     CheckImages {
-        /// Image catalogue in YAML
+        /// Path to the image catalog (YAML)
         file: PathBuf,
     },
-    /// Keep the real programs of the runtime at standard input
-    #[command(hide = true)]
-    Keeper,
-    /// Become one of them
+    /// Run the sandbox supervisor for the runtime connected to standard input
+    #[command(name = "keeper", hide = true)]
+   Keeper,
+    /// Enter a sandbox and execute a program (started by the supervisor)
     #[command(hide = true)]
     Enter,
 }
 
-/// Does what the command line says.
+/// Parses the command line and runs the subcommand.
 #[must_use]
 pub fn main() -> ExitCode {
     match Arguments::parse().role {

@@ -1,11 +1,12 @@
-//! The variables that lead a container to services. Pure functions.
+//! The environment variables that tell a container about Services. Performs no I/O.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use squall_api::core::v1::{Pod, Service};
 
-/// Returns the variables of the services in the pod's namespace, and of the API (Kubernetes: `enableServiceLinks`).
+/// Returns the variables for the Services in the pod's namespace (`enableServiceLinks`) and for the `kubernetes`
+/// Service.
 #[must_use]
 pub fn variables(services: &[Arc<Service>], pod: &Pod) -> Vec<(String, String)> {
     let mut chosen: BTreeMap<&str, &Service> = BTreeMap::new();

@@ -1,11 +1,13 @@
-//! The addresses of a cluster: one /16 of the loopback range, so that clusters do not collide.
+//! The address layout of a cluster. Each cluster gets its own /16 of the loopback range, so clusters do not collide.
 //!
-//! `127.C.0.0/20` is for services, `127.C.16.0/20` for their external addresses, `127.C.47.1` for the gateway to nodes
-//! if there are links, `127.C.48.0/24` for apiservers, each alone and all together at `127.C.48.254`, and `127.C.64.0/24`
-//! onwards for nodes, each with its pods.
+//! - `127.C.0.0/20`: Services.
+//! - `127.C.16.0/20`: the external addresses of Services.
+//! - `127.C.47.1`: the gateway to the nodes, if the cluster has links.
+//! - `127.C.48.0/24`: the API servers. They also share `127.C.48.254`.
+//! - `127.C.64.0/24` and up: one /24 per node and its pods.
 //!
-//! More nodes than fit there have addresses of their own in the upper half of the loopback range. Four networks have a
-//! share of that: one in sixteen.
+//! A cluster with more nodes than fit there uses addresses in the upper half of the loopback range. Only four networks,
+//! one in sixteen, have such a range; these are called wide.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -14,15 +16,15 @@ use serde::{Deserialize, Serialize};
 
 /// The port of every apiserver.
 pub const PORT: u16 = 6443;
-/// The last byte of the address that all apiservers share. None has such a high number.
+/// The last byte of the address that all API servers share. No single API server gets this high.
 const SHARED: u8 = 254;
-/// The second bytes of the networks that clusters use.
+/// The range of second bytes that clusters use.
 const NETWORKS: std::ops::Range<u8> = 64..128;
-/// The third byte of the first node.
+/// The third byte of the first node's address.
 const FIRST_NODE: usize = 64;
-/// Of so many networks in a row, the first has addresses for many nodes.
+/// Every sixteenth network is wide.
 const WIDE: u8 = 16;
-/// The second byte of the first node of the first such network. The others follow at a distance.
+/// The second byte of the node range of the first wide network, and the distance between such ranges.
 const FIRST_WIDE: u8 = 128;
 const WIDE_DISTANCE: u8 = 32;
 
@@ -36,12 +38,12 @@ impl Network {
         NETWORKS.map(Self)
     }
 
-    /// Whether the network has addresses for many nodes.
+    /// Returns whether the network has an extra address range for many nodes.
     pub fn is_wide(self) -> bool {
         self.0.is_multiple_of(WIDE)
     }
 
-    /// Returns the name of the file that is locked while a launcher takes the network.
+    /// Returns the name of the file that a launcher locks to reserve the network.
     pub fn lock_name(self) -> String {
         format!("127.{}.lock", self.0)
     }
@@ -62,17 +64,17 @@ impl Network {
         format!("{}:{PORT}", self.apiserver_ip(index))
     }
 
-    /// Returns the address at which any living apiserver answers. Connections over links have other ports.
+    /// Returns the shared address at which any running API server responds. Connections over links use other ports.
     pub fn any_apiserver(self, port: u16) -> SocketAddr {
         (Ipv4Addr::new(127, self.0, 48, SHARED), port).into()
     }
 
-    /// Returns the address of the gateway to nodes, which has a port for each end that may connect.
+    /// Returns the address of the gateway to the nodes, which has one port per link endpoint.
     pub fn gateway(self, port: u16) -> SocketAddr {
         (Ipv4Addr::new(127, self.0, 47, 1), port).into()
     }
 
-    /// Returns the node that an address belongs to, either as its own or as a pod's.
+    /// Returns the index of the node that owns an address, either directly or through a pod.
     pub fn node_of(self, address: IpAddr) -> Option<usize> {
         match address {
             IpAddr::V4(address) => match address.octets() {
@@ -83,7 +85,7 @@ impl Network {
         }
     }
 
-    /// Returns the index of the apiserver that has an address for itself.
+    /// Returns the index of the API server whose individual address this is.
     pub fn apiserver_of(self, address: IpAddr) -> Option<usize> {
         (0..usize::from(SHARED - 1)).find(|index| self.apiserver_ip(*index) == address)
     }
@@ -98,7 +100,7 @@ impl Network {
         format!("127.{}.0.1", self.0)
     }
 
-    /// Returns the address range of a node and its pods, in a cluster with so many nodes.
+    /// Returns the address range of a node and its pods, in a cluster with `nodes` nodes.
     pub fn node(self, index: usize, nodes: usize) -> String {
         let [second, third] = self.place_of(index, nodes);
         format!("127.{second}.{third}.0/24")
@@ -126,7 +128,7 @@ impl fmt::Display for Network {
     }
 }
 
-/// Maximum number of nodes with processes of their own.
+/// The maximum number of nodes that have their own processes.
 pub const MAX_NODES: usize = 256 - FIRST_NODE;
 /// Maximum number of nodes that share a process.
 pub const MAX_CROWD: usize = 8_000;

@@ -11,14 +11,15 @@ use crate::folder::Folder;
 use crate::member::{MemberName, Role};
 use crate::pki::{APISERVER, Authority, Subject};
 
-/// Issues all certificates: the members' into the folder, the admin's into the kubeconfig.
+/// Issues all certificates. The members' certificates go into the cluster directory, and the admin's into the
+/// kubeconfig.
 pub fn issue_certificates(folder: &Folder) -> anyhow::Result<()> {
     let authority = Authority::create(&folder.pki())?;
     folder.members().into_iter().try_for_each(|member| issue_certificate(folder, &authority, member))?;
     write_kubeconfig(folder, &admin(&authority, folder.apiserver_urls())?)
 }
 
-/// Returns the entry of a new admin in a kubeconfig.
+/// Issues an admin certificate and returns its kubeconfig entry.
 pub fn admin(authority: &Authority, endpoints: Vec<String>) -> anyhow::Result<ClusterEntry> {
     let (certificate, key) =
         authority.issue(&Subject { user: "admin", group: "system:masters", addresses: &[], server_name: None })?;
@@ -34,7 +35,7 @@ pub fn admin(authority: &Authority, endpoints: Vec<String>) -> anyhow::Result<Cl
     })
 }
 
-/// Issues the certificate of one member into the folder.
+/// Issues the certificate of one member into the cluster directory.
 pub fn issue_certificate(folder: &Folder, authority: &Authority, member: MemberName) -> anyhow::Result<()> {
     let nodes = folder.options().nodes;
     let address_of = |index| folder.description.network.node_address(index, nodes);
@@ -47,7 +48,8 @@ pub fn issue_certificate(folder: &Folder, authority: &Authority, member: MemberN
     certify(&folder.pki(), authority, member, &addresses, nodes)
 }
 
-/// Issues the certificate of one member, if it needs one, for a server at these addresses. `nodes` is how many a crowd has.
+/// Issues the certificate of one member, if it needs one, for a server at `addresses`. `nodes` is the number of nodes
+/// in a multi-node kubelet.
 pub fn certify(
     pki: &Path,
     authority: &Authority,
@@ -64,7 +66,7 @@ pub fn certify(
         Role::Crowd => (crowd.as_str(), "system:node-crowds"),
         Role::Links | Role::Runtime => return Ok(()),
     };
-    // A kubelet must not have the name of apiservers.
+    // A kubelet's certificate must not contain the API servers' name.
     let server_name = (member.role == Role::Apiserver).then_some(APISERVER);
     authority.issue_to(pki, &member.to_string(), &Subject { user, group, addresses, server_name })
 }
@@ -77,10 +79,10 @@ fn addresses_of_apiserver(folder: &Folder, index: usize) -> Vec<String> {
     vec![host.to_owned(), shared, network.kubernetes_service(), "127.0.0.1".to_owned()]
 }
 
-/// Gives the apiservers of an earlier release's cluster the address that those of this one share, if none of them runs.
+/// Enables the shared API server address in a cluster created by an earlier release, unless an API server is running.
 pub fn share_address(folder: &mut Folder, alive: &[MemberName]) -> anyhow::Result<()> {
     let is_running = alive.iter().any(|member| member.role == Role::Apiserver);
-    // Whoever has taken the CA's key away keeps the cluster as it is.
+    // Without the CA key, no certificates can be issued, so leave the cluster unchanged.
     if folder.description.shared_address || is_running || !Authority::has_key(&folder.pki()) {
         return Ok(());
     }

@@ -1,5 +1,5 @@
-//! Commands that run against a cluster: `ctl` or other programs. Each is a process that can be killed, paused and cut
-//! off like any member.
+//! Client commands that run against a cluster, such as `ctl`. Each is a process that can be killed, paused and
+//! partitioned like a member.
 
 use std::fmt;
 use std::fs::File;
@@ -19,33 +19,33 @@ use crate::pki::{Authority, Subject};
 use crate::process::{ProcessId, ProcessState};
 use crate::programs::nothing;
 
-/// A command that is running or has ended. Dropping this kills it.
+/// A running or exited client command. Dropping this kills the command.
 pub struct ClientProcess {
     child: Child,
     process: ProcessId,
-    /// The file with its output.
+    /// The file that receives the command's output.
     output: PathBuf,
 }
 
 /// How to start a command.
 #[derive(Debug, Clone)]
 pub struct ClientCommand {
-    /// The program; `None` for `ctl`.
+    /// The program to run, or `None` for `ctl`.
     pub program: Option<PathBuf>,
     /// The arguments of the program.
     pub words: Vec<String>,
-    /// The number of the client whose links it uses, if the cluster has links.
+    /// The index of the client links to use, if the cluster has links.
     pub slot: usize,
-    /// The service account that it acts as; `None` for the admin.
+    /// The service account to act as, or `None` for the admin.
     pub account: Option<Account>,
-    /// Its working directory.
+    /// The working directory.
     pub folder: PathBuf,
-    /// The name of its output file in the cluster's `logs` folder.
+    /// The name of the output file in the cluster's `logs` directory.
     pub log: String,
 }
 
 impl ClientCommand {
-    /// Returns the group that its program alone is in, unless that acts as a service account.
+    /// Returns a group that identifies only this command. It is not used if the command acts as a service account.
     #[must_use]
     pub fn group(&self) -> String {
         format!("squall:command:{}", self.log)
@@ -59,19 +59,19 @@ impl ClientCommand {
     }
 }
 
-/// Some programs take their kubeconfig from a flag or a variable of their own: there, `$KUBECONFIG` stands for it.
+/// Replaces `$KUBECONFIG` in `text`, for programs that take the kubeconfig from their own flag or variable.
 fn filled(text: &str, kubeconfig: &Path) -> String {
     text.replace("$KUBECONFIG", &kubeconfig.to_string_lossy())
 }
 
-/// A service account, with a token.
+/// A service account and its token.
 #[derive(Clone)]
 pub struct Account {
-    /// Its namespace.
+    /// The namespace of the service account.
     pub namespace: String,
-    /// Its name.
+    /// The name of the service account.
     pub name: String,
-    /// A token of it.
+    /// A token for the service account.
     pub token: String,
 }
 
@@ -81,21 +81,21 @@ impl fmt::Debug for Account {
     }
 }
 
-/// A program that apiservers can tell from all others.
+/// The identity of a client program, by which API servers can distinguish it from all other clients.
 #[derive(Debug, Clone)]
 pub struct Guest {
-    /// Its user.
+    /// The user name.
     pub user: String,
-    /// The group that gives it its rights, and one that it alone is in.
+    /// The group that grants the program's permissions, and a group that identifies only this program.
     pub groups: [String; 2],
-    /// The namespace of its kubeconfig.
+    /// The default namespace in the program's kubeconfig.
     pub namespace: String,
-    /// Variables that it gets besides ours.
+    /// Environment variables to set in addition to the inherited ones.
     pub environment: Vec<(String, String)>,
 }
 
 impl Cluster {
-    /// Starts a command, which finds the cluster by `KUBECONFIG`.
+    /// Starts a command, with `KUBECONFIG` pointing to the cluster.
     pub fn start_client(&self, command: &ClientCommand) -> anyhow::Result<ClientProcess> {
         let kubeconfig = match &command.account {
             Some(account) => self.account_kubeconfig(command.slot, account)?,
@@ -109,7 +109,7 @@ impl Cluster {
         self.spawn_client(command, &kubeconfig, &[])
     }
 
-    /// Starts a command with a certificate of its own. Its `account` is not looked at.
+    /// Starts a command with its own certificate. The command's `account` is ignored.
     pub fn start_guest(&self, command: &ClientCommand, guest: &Guest) -> anyhow::Result<ClientProcess> {
         let Guest { user, groups: [group, own], namespace, .. } = guest;
         let subject = Subject { user, group, addresses: &[], server_name: None };
@@ -140,11 +140,11 @@ impl Cluster {
             .envs(environment.iter().map(|(name, value)| (name, filled(value, kubeconfig))))
             .current_dir(&command.folder)
             .env("KUBECONFIG", kubeconfig)
-            // In a pod, some programs would take that pod's cluster instead.
+            // When Squall itself runs in a pod, some programs would otherwise use that pod's cluster.
             .env_remove("KUBERNETES_SERVICE_HOST")
-            // Clients in Java take every key for one of RSA.
+            // Java clients assume RSA keys by default.
             .env("KUBERNETES_CERTS_CLIENT_KEY_ALGO", "EC")
-            // One process group with all processes that it starts itself.
+            // Use a separate process group, which also contains the command's child processes.
             .process_group(0)
             .stdin(nothing()?)
             .stdout(log.try_clone()?)
@@ -155,18 +155,19 @@ impl Cluster {
         Ok(ClientProcess { child, process, output })
     }
 
-    /// Returns a kubeconfig of the admin that connects over the links of a client, if there are links.
+    /// Returns the path of an admin kubeconfig that connects over the links of client `slot`, if the cluster has links.
     pub fn client_kubeconfig(&self, slot: usize) -> anyhow::Result<PathBuf> {
         if !self.options().links {
             return Ok(self.kubeconfig());
         }
         let path = self.folder().join(format!("run/client-{slot}.kubeconfig"));
-        // Written each time: the apiservers may have changed.
+        // Rewrite the file each time, because the API servers may have changed.
         write_private(&path, self.client_config(slot)?.to_text().as_bytes())?;
         Ok(path)
     }
 
-    /// Returns a kubeconfig of a service account that connects over the links of a client, if there are links.
+    /// Returns the path of a service account's kubeconfig that connects over the links of client `slot`, if the cluster
+    /// has links.
     fn account_kubeconfig(&self, slot: usize, account: &Account) -> anyhow::Result<PathBuf> {
         let Account { namespace, name, token } = account;
         let config = self.client_config(slot)?;
@@ -196,37 +197,37 @@ impl ClientProcess {
         self.process.state()
     }
 
-    /// Kills the process group: SIGKILL.
+    /// Kills the process group with SIGKILL.
     pub fn kill(&self) -> anyhow::Result<()> {
         self.signal(Signal::KILL)
     }
 
-    /// Asks the process group to end: SIGTERM.
+    /// Asks the process group to terminate with SIGTERM.
     pub fn terminate(&self) -> anyhow::Result<()> {
         self.signal(Signal::TERM)
     }
 
-    /// Freezes the process group: SIGSTOP.
+    /// Pauses the process group with SIGSTOP.
     pub fn pause(&self) -> anyhow::Result<()> {
         self.signal(Signal::STOP)
     }
 
-    /// Resumes the process group: SIGCONT.
+    /// Resumes the process group with SIGCONT.
     pub fn resume(&self) -> anyhow::Result<()> {
         self.signal(Signal::CONT)
     }
 
     fn signal(&self, signal: Signal) -> anyhow::Result<()> {
-        ensure!(self.state() != ProcessState::Stopped, "the command has already ended");
+        ensure!(self.state() != ProcessState::Stopped, "the command has already exited");
         self.process.signal_group(signal)
     }
 
-    /// Returns the exit code once the command has ended; -1 if a signal ended it.
+    /// Returns the exit code if the command has exited, or -1 if a signal killed it.
     pub fn ended(&mut self) -> anyhow::Result<Option<i32>> {
         Ok(self.child.try_wait()?.map(|status| status.code().unwrap_or(-1)))
     }
 
-    /// Returns the end of what it printed, up to this many bytes.
+    /// Returns at most the last `max_bytes` bytes of the output.
     pub fn tail(&self, most: u64) -> std::io::Result<String> {
         let mut output = File::open(&self.output)?;
         let len = output.metadata()?.len();
@@ -236,7 +237,7 @@ impl ClientProcess {
         Ok(String::from_utf8_lossy(&tail).into_owned())
     }
 
-    /// Returns the last line that it printed, blank lines aside.
+    /// Returns the last non-blank line of the output.
     #[must_use]
     pub fn last_line(&self) -> String {
         let text = std::fs::read_to_string(&self.output).unwrap_or_default();
@@ -246,7 +247,7 @@ impl ClientProcess {
 
 impl Drop for ClientProcess {
     fn drop(&mut self) {
-        // All processes that it has started end with it. If it has already ended, the error does not matter.
+        // Kill the command and its children. The error is ignored because the command may have exited already.
         drop(self.process.signal_group(Signal::KILL));
         drop(self.child.wait());
     }

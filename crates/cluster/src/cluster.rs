@@ -1,4 +1,4 @@
-//! A cluster: its folder, the launcher of its members, and signals to them.
+//! A cluster: its directory, the launcher that starts its members, and the signals that control them.
 
 use std::path::{Path, PathBuf};
 
@@ -21,17 +21,18 @@ use crate::reservation::{Registry, Reservation};
 use crate::signals::Signals;
 use crate::usage::Usage;
 
-/// A cluster in a folder, with the processes that this launcher has started.
+/// A cluster in a directory, and the processes that this launcher has started.
 #[derive(Debug)]
 pub struct Cluster {
     pub(super) folder: Folder,
     pub(super) launcher: Launcher,
-    /// Keeps the network of a new cluster.
+    /// Reserves the network of a newly created cluster.
     reservation: Option<Reservation>,
 }
 
 impl Cluster {
-    /// Creates a cluster in a folder without starting it. If another launcher was faster, opens that one's cluster.
+    /// Creates a cluster in a directory without starting it. If another launcher has created one first, opens that
+    /// cluster instead.
     pub fn create(path: &Path, options: Options, lifetime: Lifetime) -> anyhow::Result<Self> {
         let (path, _lock) = prepare(path, &options)?;
         if Self::exists(&path) {
@@ -45,19 +46,19 @@ impl Cluster {
         Ok(Self { folder, launcher: Launcher::new(lifetime)?, reservation })
     }
 
-    /// Opens the cluster in a folder.
+    /// Opens the cluster in a directory.
     pub fn open(path: &Path, lifetime: Lifetime) -> anyhow::Result<Self> {
         Self::of(Folder::open(path)?, lifetime, None)
     }
 
-    /// Whether there is a cluster in a folder.
+    /// Returns whether a directory contains a cluster.
     #[must_use]
     pub fn exists(path: &Path) -> bool {
         Folder::exists(path)
     }
 
-    /// Ends all members and removes the cluster's files. Removes the folder too, unless it holds anything else,
-    /// which is the user's. Returns whether the folder is gone.
+    /// Stops all members and removes the cluster's files. Also removes the directory, unless it contains other files,
+    /// which belong to the user. Returns whether the directory was removed.
     pub fn delete(mut self) -> anyhow::Result<bool> {
         let lock = self.folder.lock()?;
         self.end(&self.members())?;
@@ -73,7 +74,7 @@ impl Cluster {
         }
     }
 
-    /// Returns the cluster's folder, as a canonical path.
+    /// Returns the canonical path of the cluster directory.
     #[must_use]
     pub fn folder(&self) -> &Path {
         self.folder.path()
@@ -96,7 +97,7 @@ impl Cluster {
         Ok(Client::new(&self.folder.admin()?)?)
     }
 
-    /// Whether this user may not listen on the ports below 1024, such as 80, so that others carry them.
+    /// Returns whether the user may not listen on ports below 1024, such as 80, so that substitute ports are used.
     #[must_use]
     pub fn carries_low_ports(&self) -> bool {
         is_forbidden(self.folder.network().gateway(80))
@@ -108,13 +109,14 @@ impl Cluster {
         self.folder.members()
     }
 
-    /// Whether the cluster has a member, as a process or as a part of one.
+    /// Returns whether the cluster has a member, either as its own process or inside the multi-node kubelet.
     #[must_use]
     pub fn has(&self, member: MemberName) -> bool {
         self.folder.has(member)
     }
 
-    /// Returns the members that a word names: a member's name, or `node-0` for a kubelet and its runtime.
+    /// Resolves a name to members. The name is a member name, or a node name such as `node-0` for a kubelet and its
+    /// runtime.
     pub fn named(&self, word: &str) -> anyhow::Result<Vec<MemberName>> {
         self.folder.named(word)
     }
@@ -135,19 +137,20 @@ impl Cluster {
         Signals(&self.folder)
     }
 
-    /// Returns the state of a member's process, and its pid if it has not ended.
+    /// Returns the state of a member's process, and its PID if it has not exited.
     #[must_use]
     pub fn state(&self, member: MemberName) -> (ProcessState, Option<i32>) {
         self.signals().state(member)
     }
 
-    /// Returns a member's use of cpu and memory; `None` if it is not running.
+    /// Returns a member's CPU and memory usage, or `None` if it is not running.
     #[must_use]
     pub fn usage(&self, member: MemberName) -> Option<Usage> {
         Usage::of_process(self.state(member).1?)
     }
 
-    /// Starts every member that is not running, and returns which. If one cannot be started, ends the others again.
+    /// Starts every member that is not running, and returns those members. If one fails to start, stops the ones that
+    /// this call started.
     pub fn start_all(&mut self) -> anyhow::Result<Vec<MemberName>> {
         let _lock = self.folder.lock()?;
         self.keep_network()?;
@@ -157,12 +160,12 @@ impl Cluster {
         // A change of the apiservers may have been interrupted before it updated the kubeconfig.
         update_kubeconfig(&self.folder)?;
         if self.options().links {
-            // For programs that can be cut off: they have it before they are.
+            // Clients need this kubeconfig before they can be partitioned.
             self.client_kubeconfig(0)?;
         }
         let mut absent: Vec<MemberName> = self.members().into_iter().filter(|member| !alive.contains(member)).collect();
         if alive.contains(&CROWD) {
-            // One that does not answer is starting, and its nodes with it.
+            // If the multi-node kubelet does not respond, it is still starting, and its nodes start with it.
             absent.extend(crowd::ended(&self.folder).unwrap_or_default());
         }
         for (started, member) in absent.iter().enumerate() {
@@ -174,7 +177,7 @@ impl Cluster {
         Ok(absent)
     }
 
-    /// Keeps other launchers from taking the network while no apiserver listens in it.
+    /// Prevents other launchers from taking the network while no API server listens on it.
     fn keep_network(&self) -> anyhow::Result<()> {
         if self.reservation.is_some() { Ok(()) } else { Registry::lock()?.renew(self.folder.network(), self.folder()) }
     }
@@ -187,12 +190,12 @@ impl Cluster {
         self.launcher.start(&self.folder, member)
     }
 
-    /// Kills a member: SIGKILL.
+    /// Kills a member with SIGKILL.
     pub fn kill(&mut self, member: MemberName) -> anyhow::Result<()> {
         self.kill_all(&[member])
     }
 
-    /// Kills these members at the same time: SIGKILL.
+    /// Kills the given members simultaneously with SIGKILL.
     pub fn kill_all(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
         let _lock = self.folder.lock()?;
         let killed = self.signals().kill(members);
@@ -205,7 +208,7 @@ impl Cluster {
         self.kill_all(&self.signals().alive())
     }
 
-    /// Asks a member to end, and waits for its end: SIGTERM.
+    /// Sends SIGTERM to a member and waits for it to exit.
     pub fn stop(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.folder.lock()?;
         let stopped = self.signals().stop(member);
@@ -213,7 +216,7 @@ impl Cluster {
         stopped
     }
 
-    /// Starts a member again. If it is running, ends it first, as [`Cluster::stop`] does.
+    /// Restarts a member. If it is running, stops it first, as [`Cluster::stop`] does.
     pub fn restart(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.folder.lock()?;
         self.keep_network()?;
@@ -223,44 +226,44 @@ impl Cluster {
         self.launcher.start(&self.folder, member)
     }
 
-    /// Freezes a member: SIGSTOP.
+    /// Pauses a member with SIGSTOP.
     pub fn pause(&self, member: MemberName) -> anyhow::Result<()> {
         self.signals().pause(member)
     }
 
-    /// Resumes a frozen member: SIGCONT.
+    /// Resumes a paused member with SIGCONT.
     pub fn resume(&self, member: MemberName) -> anyhow::Result<()> {
         self.signals().resume(member)
     }
 
-    /// Ends all members: sends SIGTERM first, and kills those that do not end in time.
+    /// Stops all members. Sends SIGTERM first, and kills those that do not exit in time.
     pub fn down(&mut self) -> anyhow::Result<()> {
         let _lock = self.folder.lock()?;
         self.end(&self.members())?;
         self.signals().end_others()
     }
 
-    /// Ends these members, as [`Cluster::down`] ends all.
+    /// Stops the given members in the same way as [`Cluster::down`].
     pub fn end_only(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
         let _lock = self.folder.lock()?;
         self.end(members)
     }
 
-    /// Ends these members. The caller holds the lock.
+    /// Stops the given members. The caller must hold the lock.
     pub(super) fn end(&mut self, members: &[MemberName]) -> anyhow::Result<()> {
         let ended = self.signals().end(members);
         self.launcher.reap();
         ended
     }
 
-    /// Returns the members that have ended on their own.
+    /// Returns the members that have exited unexpectedly.
     pub fn failures(&mut self) -> Vec<Failed> {
         self.launcher.reap();
         let failed = |member| Some(Failed { member, reason: self.signals().failure(member)? });
         self.members().into_iter().filter_map(failed).collect()
     }
 
-    /// Describes a member that has ended on its own, with the last line of its log.
+    /// Describes the first member that has exited unexpectedly, including the last line of its log.
     pub fn first_failure(&mut self) -> Option<String> {
         self.failures().into_iter().next().map(|failed| failed.reason)
     }

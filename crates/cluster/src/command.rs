@@ -19,13 +19,13 @@ use crate::pki::TOKENS;
 use crate::process::Lifetime;
 use crate::programs::Programs;
 
-/// The file in a cluster's folder in which the nodes note lost connections.
+/// The file in which the nodes record lost connections, relative to the cluster directory.
 pub const LOSSES: &str = "logs/lost-connections.jsonl";
 /// How much of the journal each apiserver keeps.
 pub const JOURNAL_MIB: u64 = 1024;
 
-/// Returns the command that starts a member. The process works in the cluster's folder, which identifies it, and uses
-/// relative paths: the folder may be moved, and socket paths must be short.
+/// Returns the command that starts a member. Its working directory is the cluster directory, which identifies the
+/// process. All paths are relative, because the directory may be moved and socket paths must be short.
 pub fn command(
     folder: &Folder,
     programs: &Programs,
@@ -43,10 +43,10 @@ pub fn command(
     let process = ProcessFlags { end_with_stdin: lifetime == Lifetime::Attached, ..ProcessFlags::default() };
     let mut command = programs.command(program)?;
     command.current_dir(folder.path()).args(words).args(process.to_args());
-    // OpenTelemetry: the name of the process in traces.
+    // The service name in OpenTelemetry traces.
     command.env("OTEL_SERVICE_NAME", member.to_string());
     if matches!(member.role, Role::ControllerManager | Role::Kubelet | Role::Runtime) {
-        // Their allocator would take two huge pages to begin with, which is a third of what they need.
+        // The allocator would otherwise start with two huge pages, a third of what these processes need.
         command.env("MIMALLOC_ALLOW_THP", "0");
     }
     Ok(command)
@@ -71,7 +71,7 @@ fn apiserver(folder: &Folder, member: MemberName) -> anyhow::Result<ApiserverFla
         handover: is_shared.then(|| HANDOVER.into()),
         data_dir: data(member).into(),
         founder: if founds { folder.founders() } else { Vec::new() },
-        // Only once: after that, it must not return without its data.
+        // Join only on the first start. Afterwards, an API server must not come back without its data.
         join: !is_founder && !folder.record(member).exists(),
         link_port: link_port(folder, member),
         gateway: gateway(folder, member),
@@ -103,12 +103,12 @@ fn controller_manager(folder: &Folder, member: MemberName) -> ControllerManagerF
     }
 }
 
-/// Returns the words for the controllers that a cluster needs without these parts.
+/// Returns the `--controllers` values for a cluster that runs without the given parts.
 fn controllers(without: &[Part]) -> Vec<String> {
     let words: &[&str] = match (without.contains(&Part::Controllers), without.contains(&Part::Scheduler)) {
         (false, false) => &["*"],
         (false, true) => &["*", "-scheduler"],
-        // Kubernetes: a cloud does the work of the first three.
+        // In Kubernetes, the cloud provider does the work of the first three.
         (true, false) => &["service-lb-controller", "volume-attacher", "volume-provisioner", "scheduler"],
         (true, true) => &["service-lb-controller", "volume-attacher", "volume-provisioner"],
     };
@@ -167,12 +167,12 @@ fn containers(folder: &Folder) -> ContainerFlags {
     }
 }
 
-/// Returns the port over which the links carry a member's connections to apiservers.
+/// Returns the link proxy port for a member's connections to API servers.
 fn link_port(folder: &Folder, member: MemberName) -> Option<u16> {
     End::Member(member).port().filter(|_| folder.options().links)
 }
 
-/// Returns the gateway through which the links carry a member's connections to nodes and pods.
+/// Returns the link proxy gateway for a member's connections to nodes and pods.
 fn gateway(folder: &Folder, member: MemberName) -> Option<SocketAddr> {
     let port = End::at_gateway(member).and_then(End::port).filter(|_| folder.options().links)?;
     Some(folder.description.network.gateway(port))
@@ -182,7 +182,7 @@ fn faults(folder: &Folder, member: MemberName) -> FaultFlags {
     FaultFlags { faults: Some(faults_socket(member).into()), mutant: folder.options().mutant.clone() }
 }
 
-/// Returns the certificate files of a member, relative to its folder.
+/// Returns the certificate files of a member, relative to the cluster directory.
 pub fn tls(member: MemberName) -> TlsFlags {
     TlsFlags {
         ca: "pki/ca.crt".into(),

@@ -1,4 +1,4 @@
-//! The creation of a cluster's folder, and its removal.
+//! Creates and removes the directory of a cluster.
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
@@ -16,18 +16,18 @@ use crate::options::Options;
 use crate::programs::Programs;
 use crate::reservation::Reservation;
 
-/// One leads and the others stand by, so more are of no use.
+/// One controller manager leads and the others stand by, so more would be useless.
 const MAX_CONTROLLER_MANAGERS: usize = 9;
-/// The folders that a cluster creates in its own.
+/// The subdirectories of a cluster directory.
 const PARTS: [&str; 5] = ["pki", "data", "logs", "run", "members"];
-/// The files that a cluster creates in its folder.
+/// The files in a cluster directory.
 const FILES: [&str; 3] = [DESCRIPTION, "kubeconfig", UNFINISHED];
-/// The file that exists while a cluster is being created.
+/// The marker file that exists while a cluster is being created.
 const UNFINISHED: &str = "unfinished";
-/// Its content. A user's own file of this name has another one, and stays.
+/// The content of the marker file. A user's own file with the same name has different content and is not removed.
 const MARK: &[u8] = b"ctl is creating a cluster in this folder\n";
 
-/// Checks the options, creates the cluster's folder and locks it.
+/// Validates the options, then creates and locks the cluster directory.
 pub fn prepare(path: &Path, options: &Options) -> anyhow::Result<(PathBuf, FolderLock)> {
     check(options)?;
     make_folder(path)?;
@@ -37,7 +37,7 @@ pub fn prepare(path: &Path, options: &Options) -> anyhow::Result<(PathBuf, Folde
     Ok((path, lock))
 }
 
-/// Creates a cluster in a prepared folder. `fill` can add files before the folder counts as a cluster.
+/// Creates a cluster in a prepared directory. `fill` can add files before the directory counts as a cluster.
 pub fn create(
     path: PathBuf,
     options: Options,
@@ -45,17 +45,17 @@ pub fn create(
     fill: impl FnOnce(&Folder) -> anyhow::Result<()>,
 ) -> anyhow::Result<Folder> {
     if std::fs::read(path.join(UNFINISHED)).is_ok_and(|mark| mark == MARK) {
-        // Its launcher was killed before anything was started.
+        // A launcher was killed while creating a cluster here, before it started any member.
         remove_files(&path)?;
     }
     if let Some(taken) = PARTS.iter().chain(&FILES).map(|name| path.join(name)).find(|path| path.exists()) {
-        bail!("{} already exists and belongs to no cluster; use another folder", taken.display());
+        bail!("{} already exists and belongs to no cluster; use another directory", taken.display());
     }
     let options =
         Options { program_folder: options.program_folder.or_else(|| std::env::current_dir().ok()), ..options };
     let folder = Folder::new(path, Description::new(reservation.network, options));
     if let Err(error) = write_files(&folder, fill) {
-        // An unfinished folder would be in the way of the next attempt.
+        // An unfinished directory would block the next attempt.
         remove_files(folder.path())?;
         return Err(error);
     }
@@ -63,19 +63,19 @@ pub fn create(
 }
 
 fn write_files(folder: &Folder, fill: impl FnOnce(&Folder) -> anyhow::Result<()>) -> anyhow::Result<()> {
-    // Until the cluster is complete, this file marks the folder as ours and unfinished.
+    // Until the cluster is complete, this file marks the directory as unfinished and owned by Squall.
     write_private(&folder.path().join(UNFINISHED), MARK)?;
     for part in PARTS {
         make_folder(&folder.path().join(part))?;
     }
     issue_certificates(folder)?;
     fill(folder)?;
-    // Written last: a folder without it is not a cluster.
+    // Write the description last, because it is what makes the directory a cluster.
     folder.description.write(folder.path())?;
-    std::fs::remove_file(folder.path().join(UNFINISHED)).context("removing the mark of an unfinished folder")
+    std::fs::remove_file(folder.path().join(UNFINISHED)).context("removing the marker of an unfinished cluster")
 }
 
-/// Removes everything that a cluster creates in its folder, except the lock.
+/// Removes everything that a cluster creates in its directory, except the lock.
 pub fn remove_files(path: &Path) -> anyhow::Result<()> {
     let gone = |path: &Path, result: std::io::Result<()>| match result {
         Err(error) if error.kind() != std::io::ErrorKind::NotFound => {
@@ -99,23 +99,23 @@ fn check(options: &Options) -> anyhow::Result<()> {
         Ok(())
     };
     within(options.apiservers, 1..=MAX_APISERVERS, "apiservers")?;
-    // Nothing in a replay is to be controlled, and a suite may do it all by itself.
+    // A read-only replay needs no controllers, and a test suite may run its own.
     let least = usize::from(!options.read_only && options.suite.is_none());
     within(options.controller_managers, least..=MAX_CONTROLLER_MANAGERS, "controller-managers")?;
     let most = if options.crowd { MAX_CROWD } else { MAX_NODES };
     within(options.nodes, 0..=most, if options.crowd { "nodes" } else { "nodes with processes of their own" })?;
     ensure!(!(options.crowd && options.links), "nodes that share a process have no links; add --processes");
     if let Some(images) = &options.images {
-        ensure!(images.is_file(), "there is no image catalogue at {}", images.display());
+        ensure!(images.is_file(), "there is no image catalog at {}", images.display());
         check_images(images)?;
     }
     Ok(())
 }
 
-/// Checks an image catalogue with the program that will read it.
+/// Validates an image catalog with the binary that will read it.
 ///
 /// # Errors
-/// If it has a mistake, or the program cannot be started.
+/// Fails if the catalog is invalid or the binary cannot be started.
 pub fn check_images(file: &Path) -> anyhow::Result<()> {
     let output = Programs::find()?.command("kubelet-sim")?.arg("check-images").arg(file).output();
     let output = output.context("starting kubelet-sim")?;

@@ -1,4 +1,4 @@
-//! Kubelets and runtimes that share a process with those of other nodes. That process ends and starts each on request.
+//! Controls the kubelets and runtimes inside the multi-node kubelet, which kills and starts each of them on request.
 
 use std::thread;
 
@@ -9,13 +9,13 @@ use tokio::runtime::Builder;
 use crate::folder::{Folder, faults_socket};
 use crate::member::{CROWD, MemberName, Role};
 
-/// Returns the kubelets and runtimes that have ended. The error says that the process does not answer.
+/// Returns the kubelets and runtimes that have been killed. Fails if the multi-node kubelet does not respond.
 pub fn ended(folder: &Folder) -> anyhow::Result<Vec<MemberName>> {
     let listed = ask(folder, async |switch| switch.list().await)?;
     Ok(listed.iter().filter_map(ended_one).collect())
 }
 
-/// Returns the member that a fault has ended.
+/// Returns the member that an active fault has killed.
 fn ended_one(in_force: &InForce) -> Option<MemberName> {
     match in_force.fault.as_ref()?.what.as_ref()? {
         What::Node(fault) => member_of(fault),
@@ -23,7 +23,7 @@ fn ended_one(in_force: &InForce) -> Option<MemberName> {
     }
 }
 
-/// Returns the member that a fault of a node ends.
+/// Returns the member that a node fault kills.
 #[must_use]
 pub fn member_of(fault: &NodeFault) -> Option<MemberName> {
     let role = match fault.part() {
@@ -33,7 +33,7 @@ pub fn member_of(fault: &NodeFault) -> Option<MemberName> {
     Some(MemberName { role, index: fault.node.strip_prefix("node-")?.parse().ok()? })
 }
 
-/// Ends a kubelet or a runtime at once.
+/// Kills a kubelet or a runtime.
 pub fn end(folder: &Folder, member: MemberName) -> anyhow::Result<()> {
     let part = if member.role == Role::Runtime { NodePart::Runtime } else { NodePart::Kubelet };
     let what = What::Node(NodeFault { node: format!("node-{}", member.index), part: part.into() });
@@ -41,26 +41,26 @@ pub fn end(folder: &Folder, member: MemberName) -> anyhow::Result<()> {
     ask(folder, async move |switch| switch.inject(fault).await)
 }
 
-/// Starts a kubelet or a runtime that has ended.
+/// Restarts a kubelet or a runtime that was killed.
 pub fn start(folder: &Folder, member: MemberName) -> anyhow::Result<()> {
     ask(folder, async move |switch| switch.heal(&member.to_string()).await.map(drop))
 }
 
-/// Asks the process that has the nodes.
+/// Sends a request to the multi-node kubelet.
 fn ask<T: Send>(
     folder: &Folder,
     question: impl AsyncFnOnce(Switch) -> Result<T, SwitchError> + Send,
 ) -> anyhow::Result<T> {
     let switch = || Switch::of(folder.path(), &faults_socket(CROWD));
-    // On a thread of its own: the caller's may run a runtime, which must not wait.
+    // Use a separate thread, because the caller's thread may run an async runtime that must not block.
     let asked = thread::scope(|scope| {
         let asking = scope.spawn(|| {
             let runtime = Builder::new_current_thread().enable_all().build()?;
             runtime.block_on(async { Ok(question(switch()?).await?) })
         });
-        asking.join().unwrap_or_else(|_| Err(anyhow!("the question was not asked")))
+        asking.join().unwrap_or_else(|_| Err(anyhow!("the request thread panicked")))
     });
-    asked.with_context(|| format!("asking {CROWD}"))
+    asked.with_context(|| format!("sending a request to {CROWD}"))
 }
 
 #[cfg(test)]

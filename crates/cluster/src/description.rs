@@ -1,4 +1,4 @@
-//! The description of a cluster, stored in its folder.
+//! The description of a cluster, stored in its directory.
 
 use std::path::Path;
 
@@ -21,17 +21,17 @@ pub struct Description {
     pub network: Network,
     /// The current options.
     pub options: Options,
-    /// Number of apiservers that founded the group; they are numbered from 0.
+    /// The number of API servers that founded the Raft group. They are numbered from 0.
     pub founders: usize,
-    /// Whether the group has been running. Until then, founders may create it. After that, none may
-    /// return without its data.
+    /// Whether the Raft group has been running. Until then, the founders may create it. Afterwards, no API server may
+    /// come back without its data.
     pub founded: bool,
     /// The numbers of the current apiservers. Numbers are never reused.
     pub apiservers: Vec<usize>,
     /// The number of the next apiserver.
     pub next_apiserver: usize,
-    /// Whether the apiservers also listen on an address that they share, which their certificates name. A cluster of an
-    /// earlier release has none until all its apiservers start anew.
+    /// Whether the API servers also listen on a shared address, which their certificates include. A cluster created by
+    /// an earlier release has none until all of its API servers restart.
     #[serde(default)]
     pub shared_address: bool,
 }
@@ -59,20 +59,20 @@ impl Description {
         }
     }
 
-    /// Reads the description in a folder.
+    /// Reads the description from a cluster directory.
     pub fn read(folder: &Path) -> anyhow::Result<Self> {
-        // The version first: nothing else is known about another version.
+        // Check the version first, because other versions may have a different structure.
         let path = folder.join(DESCRIPTION);
         let Version { format_version } = read_json(&path)?;
         ensure!(
             format_version == FORMAT_VERSION,
-            "{} is of format version {format_version}, this program reads version {FORMAT_VERSION}; remove the folder or use the version that made it",
+            "{} has format version {format_version}, but this binary reads version {FORMAT_VERSION}; remove the directory or use the release that created it",
             folder.display(),
         );
         read_json(&path)
     }
 
-    /// Writes the description to a folder.
+    /// Writes the description to a cluster directory.
     pub fn write(&self, folder: &Path) -> anyhow::Result<()> {
         write_json(&folder.join(DESCRIPTION), self)
     }

@@ -19,7 +19,7 @@ use crate::programs::own_name;
 const LINKS: MemberName = MemberName { role: Role::Links, index: 0 };
 
 impl Cluster {
-    /// Returns the switch for faults inside a member.
+    /// Returns the switch that injects faults into a member.
     pub fn switch(&self, member: MemberName) -> anyhow::Result<Switch> {
         ensure!(member.role != Role::Runtime, "{member} can only be killed, stopped and paused");
         ensure!(
@@ -29,7 +29,8 @@ impl Cluster {
         Switch::of(self.folder(), &faults_socket(member))
     }
 
-    /// Returns the switch for faults of the links. Nodes that share a process can be cut off by it.
+    /// Returns the switch that injects link faults. With the multi-node kubelet, the switch can only partition whole
+    /// nodes.
     pub fn links(&self) -> anyhow::Result<Switch> {
         if self.options().crowd {
             return self.switch(CROWD);
@@ -42,7 +43,7 @@ impl Cluster {
         self.switch(LINKS)
     }
 
-    /// Returns the kubeconfig entry of a client whose links can be broken.
+    /// Returns the kubeconfig entry of a client whose links can be faulted.
     pub fn linked_client(&self, index: usize) -> anyhow::Result<ClusterEntry> {
         let port = End::Client(index).port().filter(|_| index < CLIENTS).context("finding the port of the client")?;
         let mut entry = self.folder.admin()?;
@@ -54,7 +55,7 @@ impl Cluster {
         Ok(entry)
     }
 
-    /// Appends half a frame to the log of an apiserver that has ended, as a power cut may leave it.
+    /// Appends half a frame to the log of a stopped API server, as a power cut may do.
     pub fn tear_log(&self, member: MemberName) -> anyhow::Result<()> {
         let mut command = self.launcher.programs.command("apiserver")?;
         let output = command.arg("tear").arg(self.folder.data(member)).output().context("starting apiserver")?;
@@ -62,7 +63,7 @@ impl Cluster {
         Ok(())
     }
 
-    /// Notifies the link proxy of another apiserver, if there are links.
+    /// Notifies the link proxy that an API server was added, if the cluster has links.
     pub(super) fn links_have_grown(&self) -> anyhow::Result<()> {
         match self.signals().process(LINKS) {
             Some(process) => process.signal(Signal::HUP),
@@ -70,8 +71,8 @@ impl Cluster {
         }
     }
 
-    /// Makes the proxy accept every connection that a member or a client of this cluster may open to an apiserver, and
-    /// the connections of apiservers and nodes to nodes, and of pods to apiservers.
+    /// Sets up the proxy for all links of this cluster: from members and clients to API servers, from API servers and
+    /// nodes to nodes, and from pods to API servers.
     pub fn connect_links(&self, proxy: &Arc<Proxy>) -> anyhow::Result<()> {
         let clients = (0..CLIENTS).map(End::Client);
         let ends: Vec<End> = self.members().into_iter().map(End::Member).chain(clients).collect();

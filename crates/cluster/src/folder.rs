@@ -1,4 +1,5 @@
-//! The folder of a cluster: its description, its files, and the names of its members. It knows no process.
+//! The directory of a cluster: its description, its files and the names of its members. This module does not deal with
+//! processes.
 
 use std::path::{Path, PathBuf};
 
@@ -14,7 +15,7 @@ use crate::member::{CROWD, MemberName, Role};
 use crate::options::Options;
 use crate::programs::own_name;
 
-/// A folder with a cluster in it.
+/// A directory that contains a cluster.
 #[derive(Debug)]
 pub struct Folder {
     path: PathBuf,
@@ -22,17 +23,17 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Describes a cluster in a folder, without writing anything.
+    /// Creates the value for a cluster directory without writing anything.
     pub fn new(path: PathBuf, description: Description) -> Self {
         Self { path, description }
     }
 
-    /// Whether there is a cluster in a folder.
+    /// Returns whether a directory contains a cluster.
     pub fn exists(path: &Path) -> bool {
         path.join(DESCRIPTION).is_file()
     }
 
-    /// Opens the folder of a cluster.
+    /// Opens a cluster directory.
     pub fn open(path: &Path) -> anyhow::Result<Self> {
         ensure!(
             Self::exists(path),
@@ -46,8 +47,8 @@ impl Folder {
         Ok(Self { path, description })
     }
 
-    /// Takes the lock, so that no other launcher starts or ends members, and reads the description again. Fails if the
-    /// cluster was removed meanwhile.
+    /// Takes the lock, so no other launcher starts or stops members, and reloads the description. Fails if the cluster
+    /// has been removed in the meantime.
     pub fn lock(&mut self) -> anyhow::Result<FolderLock> {
         let lock = FolderLock::take(&self.path);
         ensure!(Self::exists(&self.path), "the cluster in {} was removed meanwhile", self.path.display());
@@ -55,25 +56,25 @@ impl Folder {
         lock
     }
 
-    /// Records that the group has been running. The caller holds the lock.
+    /// Records that the Raft group has been running. The caller must hold the lock.
     pub fn set_founded(&mut self) -> anyhow::Result<()> {
         self.description.founded = true;
         self.description.write(&self.path)
     }
 
-    /// Changes the list of apiservers, here and in the folder. The caller holds the lock.
+    /// Changes the list of API servers, in memory and on disk. The caller must hold the lock.
     pub fn set_apiservers(&mut self, change: impl FnOnce(&mut Vec<usize>)) -> anyhow::Result<()> {
         self.description.set_apiservers(change);
         self.description.write(&self.path)
     }
 
-    /// Records that the apiservers have a shared address from now on. The caller holds the lock.
+    /// Records that the API servers now have a shared address. The caller must hold the lock.
     pub fn set_shared_address(&mut self) -> anyhow::Result<()> {
         self.description.shared_address = true;
         self.description.write(&self.path)
     }
 
-    /// Returns the folder, as a canonical path.
+    /// Returns the canonical path of the directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
@@ -113,12 +114,12 @@ impl Folder {
         Role::ALL.into_iter().flat_map(of_role).collect()
     }
 
-    /// Whether the cluster has a member, as a process or as a part of one.
+    /// Returns whether the cluster has a member, either as its own process or inside the multi-node kubelet.
     pub fn has(&self, member: MemberName) -> bool {
         self.members().contains(&member) || self.is_in_crowd(member)
     }
 
-    /// Whether a kubelet or a runtime is in the process that has all nodes.
+    /// Returns whether a kubelet or runtime runs inside the multi-node kubelet.
     pub fn is_in_crowd(&self, member: MemberName) -> bool {
         let options = self.options();
         options.crowd && matches!(member.role, Role::Runtime | Role::Kubelet) && member.index < options.nodes
@@ -129,7 +130,8 @@ impl Folder {
         self.description.network.node(index, self.options().nodes)
     }
 
-    /// Returns the members that a word names: a member's name, or `node-0` for a kubelet and its runtime.
+    /// Resolves a name to members. The name is a member name, or a node name such as `node-0` for a kubelet and its
+    /// runtime.
     pub fn named(&self, word: &str) -> anyhow::Result<Vec<MemberName>> {
         let names = match word.strip_prefix("node-").and_then(|index| index.parse().ok()) {
             Some(index) => vec![MemberName { role: Role::Runtime, index }, MemberName { role: Role::Kubelet, index }],
@@ -151,17 +153,18 @@ impl Folder {
         format!("https://{}", self.description.network.apiserver(index))
     }
 
-    /// Returns the URL at which any living apiserver answers, if there is one. Connections over links have other ports.
+    /// Returns the shared URL at which any running API server responds, if there is one. Connections over links use
+    /// other ports.
     pub fn shared_url(&self, port: u16) -> Option<String> {
         self.description.shared_address.then(|| format!("https://{}", self.network().any_apiserver(port)))
     }
 
-    /// Returns the URL for clients that know only one.
+    /// Returns the URL for clients that accept only one server.
     pub fn server(&self) -> String {
         self.shared_url(PORT).or_else(|| self.apiserver_urls().into_iter().next()).unwrap_or_default()
     }
 
-    /// Returns the founders of the group.
+    /// Returns the founders of the Raft group.
     pub fn founders(&self) -> Vec<Founder> {
         let founder = |index| Founder { id: raft_id(index), url: self.apiserver_url(index) };
         (0..self.description.founders).map(founder).collect()
@@ -173,17 +176,17 @@ impl Folder {
         self.path.join(format!("logs/{member}.log"))
     }
 
-    /// Returns the path of the record of a member's process.
+    /// Returns the path of the file that records a member's process.
     pub fn record(&self, member: MemberName) -> PathBuf {
         self.path.join(format!("members/{member}.json"))
     }
 
-    /// Returns the data folder of an apiserver.
+    /// Returns the data directory of an API server.
     pub fn data(&self, member: MemberName) -> PathBuf {
         self.path.join(data(member))
     }
 
-    /// Returns the folder with the certificates.
+    /// Returns the directory with the certificates.
     pub fn pki(&self) -> PathBuf {
         self.path.join("pki")
     }
@@ -194,20 +197,20 @@ pub fn raft_id(index: usize) -> u64 {
     index as u64 + 1
 }
 
-/// Returns the data folder of an apiserver, relative to the cluster's folder.
+/// Returns the data directory of an API server, relative to the cluster directory.
 pub fn data(member: MemberName) -> String {
     format!("data/{member}")
 }
 
-/// The socket over which apiservers pass their shared address on to each other, relative to the cluster's folder.
+/// The socket over which API servers hand their shared address to each other, relative to the cluster directory.
 pub const HANDOVER: &str = "run/apiservers.sock";
 
-/// Returns a member's socket for faults, relative to the cluster's folder.
+/// Returns a member's fault injection socket, relative to the cluster directory.
 pub fn faults_socket(member: MemberName) -> String {
     format!("run/{member}.faults")
 }
 
-/// Returns the socket of a node's runtime, relative to the cluster's folder.
+/// Returns the socket of a node's runtime, relative to the cluster directory.
 pub fn runtime_socket(node: usize) -> String {
     format!("run/node-{node}.sock")
 }

@@ -1,5 +1,6 @@
-//! Finds the processes of a cluster by their working directory, the cluster's folder. This works even if the folder was
-//! moved, and does not match a copy of it. The records in the folder may be outdated, damaged, or another cluster's.
+//! Finds the processes of a cluster by their working directory, which is the cluster directory. This works even if the
+//! directory was moved, and does not match a copy of it. The process records in the directory are not used, because
+//! they may be outdated, damaged, or from another cluster.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -16,14 +17,14 @@ use crate::member::{CROWD, MemberName, Role};
 use crate::process::wait_a_moment;
 use crate::process::{ProcessId, ProcessState};
 
-/// How long members may take to end before they are killed.
+/// How long members may take to exit before they are killed.
 pub const STOP_PATIENCE: Duration = Duration::from_secs(5);
-/// The programs that the members of a cluster run.
+/// The binaries that cluster members run.
 const PROGRAMS: [&str; 4] = ["link-proxy", "apiserver", "controller-manager", "kubelet-sim"];
-/// The suffix that the kernel adds to the path of a removed folder.
+/// The suffix that the kernel adds to the path of a removed directory.
 const REMOVED: &str = " (deleted)";
 
-/// A process of one of our programs.
+/// A running process of one of Squall's binaries.
 #[derive(Debug, Clone)]
 pub struct Found {
     pub process: ProcessId,
@@ -31,7 +32,7 @@ pub struct Found {
 }
 
 impl Found {
-    /// Returns the member that it was started as.
+    /// Returns the member that the process was started as.
     pub fn member(&self) -> Option<MemberName> {
         self.arguments.windows(2).find_map(|pair| member_of(&pair[0], &pair[1]))
     }
@@ -48,26 +49,27 @@ fn member_of(flag: &str, value: &str) -> Option<MemberName> {
     }
 }
 
-/// Returns the processes that work in this folder.
+/// Returns the member processes whose working directory is `dir`.
 pub fn working_in(folder: &Path) -> Vec<Found> {
     let Some(wanted) = identity(folder) else { return Vec::new() };
     ours(|cwd| identity(cwd) == Some(wanted))
 }
 
-/// Returns the processes that work in a removed folder of this path.
+/// Returns the member processes whose working directory was `path` and has been removed.
 pub fn orphans_of(path: &Path) -> Vec<Found> {
     let mut removed = path.as_os_str().to_owned();
     removed.push(REMOVED);
     ours(|cwd| fs::read_link(cwd).is_ok_and(|link| link.as_os_str() == removed))
 }
 
-/// Whether a process may work in this folder. True for a process that is ending, whose folder is unknown.
+/// Returns whether the working directory of a process may be `dir`. This is true for an exiting process, whose
+/// directory is unknown.
 pub fn is_in(process: ProcessId, folder: &Path) -> bool {
     let cwd = identity(&cwd(process.pid()));
     cwd.is_none() || cwd == identity(folder)
 }
 
-/// Returns device and inode, because the path may change.
+/// Returns the device and inode of a directory, which stay the same when it is moved.
 fn identity(folder: &Path) -> Option<(u64, u64)> {
     fs::metadata(folder).ok().map(|data| (data.dev(), data.ino()))
 }
@@ -76,7 +78,7 @@ fn cwd(pid: i32) -> PathBuf {
     format!("/proc/{pid}/cwd").into()
 }
 
-/// Returns the processes of our programs for whose working directory (a link) `is_wanted` returns true.
+/// Returns the member processes for whose `/proc/PID/cwd` link `matches_cwd` returns true.
 fn ours(is_wanted: impl Fn(&Path) -> bool) -> Vec<Found> {
     let pids = fs::read_dir("/proc").into_iter().flatten().flatten();
     let pids = pids.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
@@ -84,7 +86,7 @@ fn ours(is_wanted: impl Fn(&Path) -> bool) -> Vec<Found> {
         let arguments = arguments(pid).filter(|arguments| is_program(arguments))?;
         let is_wanted = is_wanted(&cwd(i32::try_from(pid).ok()?));
         let found = is_wanted.then_some(Found { process: ProcessId::of(pid).ok()?, arguments });
-        // The same programs also run short commands for snapshots and images.
+        // The same binaries also run short commands for snapshots and images.
         found.filter(|found| found.member().is_some())
     })
     .collect()
@@ -101,7 +103,7 @@ fn is_program(arguments: &[String]) -> bool {
     name.is_some_and(|name| PROGRAMS.contains(&name))
 }
 
-/// Ends these processes: sends SIGTERM first, and kills those that do not end in time.
+/// Stops the given processes. Sends SIGTERM first, and kills those that do not exit in time.
 pub fn end(processes: &[ProcessId]) -> anyhow::Result<()> {
     // Signal all of them, even if one of them fails.
     let signalled: Vec<_> =
@@ -117,7 +119,7 @@ pub fn end(processes: &[ProcessId]) -> anyhow::Result<()> {
         if left.is_empty() {
             return Ok(());
         }
-        ensure!(start.elapsed() < 2 * STOP_PATIENCE, "the processes {left:?} did not end after SIGKILL");
+        ensure!(start.elapsed() < 2 * STOP_PATIENCE, "the processes {left:?} did not exit after SIGKILL");
         if start.elapsed() > STOP_PATIENCE {
             processes.iter().try_for_each(|process| process.signal(Signal::KILL))?;
         }
@@ -125,13 +127,13 @@ pub fn end(processes: &[ProcessId]) -> anyhow::Result<()> {
     }
 }
 
-/// Ends all member processes in a folder, or in a removed folder of this path, without reading the description. Returns
-/// how many.
+/// Stops all member processes in a directory, or in a removed directory with this path, without reading the
+/// description. Returns the number of processes.
 pub fn end_all_in(folder: &Path) -> anyhow::Result<usize> {
     end_found(working_in(folder).into_iter().chain(orphans_of(&lasting(folder))))
 }
 
-/// Ends all member processes in a removed folder of this path. Returns how many.
+/// Stops all member processes in a removed directory with this path. Returns the number of processes.
 pub fn end_orphans_of(folder: &Path) -> anyhow::Result<usize> {
     end_found(orphans_of(&lasting(folder)).into_iter())
 }
@@ -142,7 +144,7 @@ fn end_found(found: impl Iterator<Item = Found>) -> anyhow::Result<usize> {
     Ok(processes.len())
 }
 
-/// Returns the path of a folder, which may not exist, as the kernel would show it.
+/// Returns the path of a directory, which may not exist, as the kernel would show it.
 fn lasting(folder: &Path) -> PathBuf {
     let absolute = std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned());
     match (absolute.parent().and_then(|parent| parent.canonicalize().ok()), absolute.file_name()) {

@@ -1,4 +1,4 @@
-//! Guards against what other users of the machine put in the way: their folders, links, and pipes that block.
+//! Guards against directories, symbolic links and FIFOs that other users of the host may have planted.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io;
@@ -9,7 +9,7 @@ use anyhow::{Context, ensure};
 use rustix::fs::OFlags;
 use rustix::process::geteuid;
 
-/// Opens a lock file, and creates it if need be. Follows no link, waits for nobody, and takes only a file.
+/// Opens a lock file, creating it if necessary. Does not follow links or block, and only accepts a regular file.
 pub fn open_lock(path: &Path) -> io::Result<File> {
     let flags = i32::try_from((OFlags::NOFOLLOW | OFlags::NONBLOCK).bits()).map_err(io::Error::other)?;
     let file = OpenOptions::new()
@@ -20,21 +20,21 @@ pub fn open_lock(path: &Path) -> io::Result<File> {
         .mode(0o600)
         .custom_flags(flags)
         .open(path)?;
-    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("it is not a file")) }
+    if file.metadata()?.is_file() { Ok(file) } else { Err(io::Error::other("not a regular file")) }
 }
 
-/// Checks that a folder belongs to this user: whoever made it could read and replace what is in it.
+/// Checks that a directory belongs to the current user. Another owner could read and replace its contents.
 pub fn check_ours(folder: &Path) -> anyhow::Result<()> {
     let metadata = fs::symlink_metadata(folder).with_context(|| format!("reading {}", folder.display()))?;
     ensure!(
         metadata.is_dir() && metadata.uid() == geteuid().as_raw(),
-        "{} belongs to another user; use a folder of your own",
+        "{} belongs to another user; use a directory that you own",
         folder.display()
     );
     Ok(())
 }
 
-/// Returns this user's own folder for temporary files, and creates it if need be.
+/// Returns the current user's private temporary directory, creating it if necessary.
 pub fn own_temporary() -> anyhow::Result<PathBuf> {
     let folder = std::env::temp_dir().join(format!("squall-{}", geteuid().as_raw()));
     match DirBuilder::new().mode(0o700).create(&folder) {
@@ -63,7 +63,7 @@ mod tests {
         symlink(path("target"), path("link")).unwrap();
         assert!(open_lock(&path("link")).is_err() && !path("target").exists());
         mknodat(CWD, path("pipe"), FileType::Fifo, Mode::RUSR | Mode::WUSR, 0).unwrap();
-        assert!(open_lock(&path("pipe")).is_err(), "it returned instead of waiting for a reader");
+        assert!(open_lock(&path("pipe")).is_err(), "a FIFO is rejected without blocking");
         assert!(open_lock(folder.path()).is_err());
     }
 

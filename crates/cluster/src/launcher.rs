@@ -1,4 +1,4 @@
-//! Starts members as processes of their own, and keeps those that it has started.
+//! Starts members as separate processes, and keeps track of those processes.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -20,10 +20,10 @@ use crate::signals::Signals;
 /// Starts members.
 #[derive(Debug)]
 pub struct Launcher {
-    /// The programs of the members.
+    /// The binaries of the members.
     pub programs: Programs,
     lifetime: Lifetime,
-    /// Closing their stdin ends attached ones.
+    /// The started processes. Attached members exit when their stdin is closed.
     children: Vec<OwnChild>,
 }
 
@@ -41,14 +41,15 @@ impl Launcher {
         Ok(Self { programs: Programs::find()?, lifetime, children: Vec::new() })
     }
 
-    /// Starts a member and records its process. The caller holds the folder's lock.
+    /// Starts a member and records its process. The caller must hold the directory lock.
     pub fn start(&mut self, folder: &Folder, member: MemberName) -> anyhow::Result<()> {
         let (state, pid) = Signals(folder).state(member);
         ensure!(state == ProcessState::Stopped, "{member} is already running, as process {}", pid.unwrap_or_default());
         self.start_absent(folder, member)
     }
 
-    /// Starts a member that the caller has found absent while holding the folder's lock.
+    /// Starts a member without checking that it is stopped. The caller must have checked that while holding the
+    /// directory lock.
     pub fn start_absent(&mut self, folder: &Folder, member: MemberName) -> anyhow::Result<()> {
         if folder.is_in_crowd(member) {
             return crowd::start(folder, member);
@@ -64,7 +65,7 @@ impl Launcher {
             keep_token_key(&folder.pki())?;
         }
         let mut command = command(folder, &self.programs, member, self.lifetime)?;
-        // A process group of its own: Ctrl-C in a terminal must not reach the members.
+        // Use a separate process group, so Ctrl-C in a terminal does not reach the members.
         command.process_group(0);
         command.stdout(log.try_clone()?).stderr(log);
         command.stdin(match self.lifetime {
@@ -74,7 +75,7 @@ impl Launcher {
         let at = Timestamp::now();
         let mut process = command.spawn().with_context(|| format!("starting {:?}", command.get_program()))?;
         let written = ProcessId::of(process.id()).and_then(|process| Signals(folder).record(member, process));
-        // An old record does no harm: it names a process that has ended, and this one is found without it.
+        // A stale record is harmless: it names an exited process, and the new process is found without a record.
         if let Err(error) = written.or_else(|error| if folder.record(member).exists() { Ok(()) } else { Err(error) }) {
             process.kill().and_then(|()| process.wait().map(drop))?;
             return Err(error);
@@ -83,23 +84,23 @@ impl Launcher {
         Ok(())
     }
 
-    /// Returns when this launcher started a member; `None` if another did.
+    /// Returns when this launcher started a member, or `None` if another launcher did.
     pub fn started_at(&self, member: MemberName) -> Option<Timestamp> {
         self.children.iter().rev().find(|child| child.member == member).map(|child| child.at)
     }
 
-    /// Reaps child processes that have ended, so that they do not remain as zombies.
+    /// Reaps exited child processes, so they do not remain as zombies.
     pub fn reap(&mut self) {
         self.children.retain_mut(|child| !matches!(child.process.try_wait(), Ok(Some(_))));
     }
 
-    /// Whether members must end with this launcher.
+    /// Returns whether the members must stop when this launcher is dropped.
     pub fn must_end_members(&self) -> bool {
         self.lifetime == Lifetime::Attached && !self.children.is_empty()
     }
 
-    /// Kills what it has started, without the folder, which may be gone. Members end when their stdin closes, but a
-    /// frozen one would not notice.
+    /// Kills the started processes without using the directory, which may be gone. Members exit when their stdin
+    /// closes, but a paused member would not notice that.
     pub fn abandon(&mut self) {
         for child in &mut self.children {
             drop(child.process.kill());

@@ -1,4 +1,4 @@
-//! Finds the leaders: that of the apiservers by Raft, that of the controller-managers by their Lease.
+//! Finds the Raft leader of the API servers and the controller manager that holds the Lease.
 
 use squall_api::coordination::v1::Lease;
 use squall_client::{Api, Client, MemberStatus};
@@ -6,15 +6,15 @@ use squall_process::flags::LEASE;
 
 use crate::member::{MemberName, Role};
 
-/// The Lease of the controllers that remain when kube-controller-manager takes the place of the others.
+/// The Lease of the controllers that keep running when kube-controller-manager replaces the others.
 pub const REMAINING: &str = "squall-controller-manager";
 
-/// Returns the leading apiserver and its term. The error lists what was seen instead.
+/// Returns the API server that is the Raft leader, and its term. The error lists the state of each API server.
 pub async fn raft_leader(client: &Client) -> Result<(MemberName, u64), String> {
     leading(client).await.map(|status| (apiserver(status.id), status.term))
 }
 
-/// Returns the status of the leading apiserver. The error lists what was seen instead.
+/// Returns the status of the Raft leader. The error lists the state of each API server.
 pub async fn leading(client: &Client) -> Result<MemberStatus, String> {
     let mut seen = Vec::new();
     for endpoint in client.endpoints() {
@@ -36,7 +36,7 @@ fn apiserver(raft_id: u64) -> MemberName {
 pub async fn elected(client: &Client) -> Result<(MemberName, i32), String> {
     let leases: Api<Lease> = Api::new(client.clone(), "kube-system");
     let mut problem = String::new();
-    // The first may be held by a program of others.
+    // The first Lease may be held by an external controller manager.
     for name in [LEASE, REMAINING] {
         let lease = leases.get(name).await.map_err(|error| error.to_string());
         let holder = |lease: &Lease| lease.spec.holder_identity.clone().unwrap_or_default().parse();

@@ -1,7 +1,9 @@
-//! A local cluster: real processes in a folder. No other crate starts or ends these processes.
+//! Manages a local cluster, which consists of real processes and a directory. No other crate starts or stops these
+//! processes.
 //!
-//! `folder` knows the description and the files, `signals` the processes of the members, `launcher` starts them, and
-//! `cluster` joins the three. Nodes that share a process are the `crowd`. `flags` of the servers are structs that they share with this crate.
+//! `cluster_dir` handles the cluster's description and files, `signals` finds and signals the member processes,
+//! `launcher` starts them, and `cluster` combines the three. `multi_node` controls nodes that share one process. The
+//! servers' command-line flags are structs that they share with this crate.
 
 mod addresses;
 mod certificates;

@@ -1,4 +1,4 @@
-//! The program `link-proxy`, which carries the links of a cluster. It works in the cluster's folder.
+//! The `link-proxy` binary, which proxies the links of a cluster. It runs in the cluster directory.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -13,7 +13,7 @@ use crate::cluster::Cluster;
 use crate::links::Proxy;
 use crate::process::Lifetime;
 
-/// Carries the connections between members, and can delay or break them.
+/// Proxies the connections between members, and can delay or break them.
 #[derive(Debug, Parser)]
 #[command(name = "link-proxy", version)]
 struct Arguments {
@@ -24,7 +24,7 @@ struct Arguments {
     process: ProcessFlags,
 }
 
-/// Does what the command line says.
+/// Parses the command line and runs the proxy.
 #[must_use]
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();
@@ -33,7 +33,7 @@ pub fn main() -> ExitCode {
 
 async fn run(flags: LinkProxyFlags, stopping: CancellationToken) -> anyhow::Result<()> {
     let proxy = Arc::new(Proxy::default());
-    // Registered first: a cluster may grow at any time.
+    // Register the handler first, because an API server may be added at any time.
     let mut grown = signal(SignalKind::hangup())?;
     squall_process::faults::serve(&flags.faults, proxy.clone())?;
     tracing::info!(name = flags.name, "started");

@@ -1,4 +1,4 @@
-//! One launcher at a time: a launcher holds the folder's lock while it starts or ends members.
+//! The lock of a cluster directory. A launcher holds it while it starts or stops members.
 
 use std::fs::File;
 use std::io::ErrorKind;
@@ -13,12 +13,13 @@ use crate::guard::open_lock;
 use crate::process::wait_a_moment;
 use crate::programs::own_name;
 
-/// The lock file in a cluster's folder.
+/// The lock file in a cluster directory.
 pub const LOCK: &str = "lock";
-/// Maximum wait for the lock: longer than ending all members takes. Adding an apiserver with much data may take longer.
+/// The maximum wait for the lock. It is longer than stopping all members takes, but adding an API server with much data
+/// may take longer.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// The lock, held as long as this lives.
+/// The lock, which is held until this value is dropped.
 #[derive(Debug)]
 pub struct FolderLock {
     _file: File,
@@ -32,21 +33,22 @@ impl FolderLock {
         while start.elapsed() < PATIENCE {
             let file = open(&path).with_context(|| format!("opening {}", path.display()))?;
             match flock(&file, FlockOperation::NonBlockingLockExclusive) {
-                // The previous holder may have removed the cluster, and this file with it: then the lock is void.
+                // The previous holder may have removed the cluster, including this file. A lock on a deleted file is
+                // meaningless.
                 Ok(()) if file.metadata().is_ok_and(|data| data.nlink() > 0) => return Ok(Self { _file: file }),
                 Ok(()) | Err(rustix::io::Errno::WOULDBLOCK) => wait_a_moment(),
                 Err(error) => return Err(error).with_context(|| format!("locking {}", path.display())),
             }
         }
         bail!(
-            "another {} has been starting or ending members in {} for {PATIENCE:?}; try again when it has finished",
+            "another {} has been starting or stopping members in {} for {PATIENCE:?}; try again when it has finished",
             own_name(),
             folder.display()
         )
     }
 }
 
-/// Opens the lock file, even on a disk that has become read-only: the cluster must still be able to end.
+/// Opens the lock file, even if the disk has become read-only, because it must still be possible to stop the cluster.
 fn open(path: &Path) -> std::io::Result<File> {
     match open_lock(path) {
         Err(error) if error.kind() == ErrorKind::ReadOnlyFilesystem => File::open(path),
@@ -80,7 +82,7 @@ mod tests {
         std::fs::remove_file(folder.path().join(LOCK)).unwrap();
         drop(first);
         let second = second.join().unwrap().unwrap();
-        assert!(folder.path().join(LOCK).exists(), "it has created the file again");
+        assert!(folder.path().join(LOCK).exists(), "the lock file was recreated");
         drop(second);
     }
 }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Role {
-    /// Carries the connections between the others, and can break them.
+    /// Proxies the connections between the other members, and can break them.
     Links,
     /// Stores and serves objects.
     Apiserver,
@@ -19,7 +19,7 @@ pub enum Role {
     Runtime,
     /// Manages the pods of a node.
     Kubelet,
-    /// Is all nodes of the cluster: their runtimes and their kubelets.
+    /// The multi-node kubelet, which runs the runtimes and kubelets of all nodes.
     Crowd,
 }
 
@@ -28,7 +28,7 @@ impl Role {
     pub const ALL: [Self; 6] =
         [Self::Links, Self::Apiserver, Self::ControllerManager, Self::Runtime, Self::Kubelet, Self::Crowd];
 
-    /// Returns the word for the role in a member's name.
+    /// Returns the role as it appears in a member name.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -42,10 +42,10 @@ impl Role {
     }
 }
 
-/// The only member with the role of a crowd.
+/// The multi-node kubelet, `crowd-0`, which is the only member with its role.
 pub const CROWD: MemberName = MemberName { role: Role::Crowd, index: 0 };
 
-/// The name of a member: `apiserver-0`.
+/// The name of a member, such as `apiserver-0`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct MemberName {

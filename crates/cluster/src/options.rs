@@ -14,87 +14,88 @@ pub struct Options {
     pub apiservers: usize,
     /// Number of controller-managers, 1 to 9.
     pub controller_managers: usize,
-    /// Number of nodes, 0 to 192, or to 8,000 if they share a process.
+    /// The number of nodes: 0 to 192, or up to 8,000 if they share a process.
     pub nodes: usize,
-    /// Whether all nodes share one process.
+    /// Whether all nodes share one process, the multi-node kubelet.
     #[serde(default)]
     pub crowd: bool,
-    /// The set of timing constants.
+    /// The timing profile.
     pub timing: TimingProfile,
-    /// Image catalogue to use in addition to the built-in images.
+    /// An image catalog to use in addition to the built-in images.
     pub images: Option<PathBuf>,
-    /// Whether an image that no catalogue has cannot be pulled.
+    /// Whether pulls fail for images that are not in a catalog.
     #[serde(default)]
     pub strict_images: bool,
-    /// How the programs of process images run.
+    /// How the programs of process images are confined.
     #[serde(default)]
     pub process_images: ProcessImages,
-    /// The folder that their relative paths begin in; `None` for the one in which the cluster is created.
+    /// The base directory of relative program paths, or `None` for the working directory when the cluster is created.
     #[serde(default)]
     pub program_folder: Option<PathBuf>,
     /// Whether members reach each other over links that can be broken.
     #[serde(default)]
     pub links: bool,
-    /// Whether services try another pod when one refuses a connection.
+    /// Whether Services try another pod when one refuses a connection.
     #[serde(default)]
     pub retry_backends: bool,
-    /// Whether its nodes act on changed endpoints as late as kube-proxy may.
+    /// Whether nodes apply endpoint removals with the maximum delay of kube-proxy.
     #[serde(default)]
     pub late_services: bool,
-    /// Whether its nodes note each connection to a service that its pod did not answer.
+    /// Whether nodes record each Service connection that a pod did not respond to.
     #[serde(default)]
     pub losses: bool,
-    /// Whether its apiservers keep a journal: every change with its author.
+    /// Whether API servers keep a journal of every change and its author.
     #[serde(default = "yes")]
     pub journal: bool,
-    /// Whether the data is that of a journal, which nothing may change.
+    /// Whether the cluster replays a journal and rejects all writes.
     #[serde(default)]
     pub read_only: bool,
-    /// The parts that programs of others replace.
+    /// The parts that external programs replace.
     #[serde(default)]
     pub without: Vec<Part>,
-    /// The test suite that the cluster is for, if it is for one alone.
+    /// The test suite that the cluster is dedicated to, if any.
     #[serde(default)]
     pub suite: Option<Suite>,
-    /// The protection that the members leave out, to test whether that is noticed.
+    /// The safeguard that the members disable, to test whether its absence is detected.
     #[serde(default)]
     pub mutant: Option<String>,
 }
 
-/// A cluster for a test suite that brings its own certificates, and may want little more than an apiserver.
+/// The settings for a test suite that brings its own certificates and may need little more than an API server.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Suite {
     /// The address at which the suite expects the apiserver.
     pub listen: SocketAddr,
-    /// The address range of its services; `None` for the cluster's own, which alone nodes can serve.
+    /// The Service address range, or `None` for the cluster's own range, which is the only one that nodes can serve.
     pub services: Option<String>,
     /// The controllers that run; `None` for all.
     pub controllers: Option<Vec<String>>,
 }
 
 impl Suite {
-    /// The folder with its certificates in the cluster's: `server.crt`, `server.key` and the CA of its clients, `ca.crt`.
+    /// The directory with the suite's certificates, relative to the cluster directory. It contains `server.crt`,
+    /// `server.key` and the client CA, `ca.crt`.
     pub const CERTIFICATES: &str = "pki/suite";
 }
 
-/// Number of nodes from which on they share a process, unless the user wants otherwise.
+/// The number of nodes at which they share a process by default.
 const CROWD: usize = 16;
 
 impl Options {
-    /// Sets the number of nodes. Many share a process; with links, each has processes of its own.
+    /// Sets the number of nodes. 16 or more nodes share a process, unless the cluster has links.
     #[must_use]
     pub fn with_nodes(self, nodes: usize) -> Self {
         Self { nodes, crowd: nodes >= CROWD && !self.links, ..self }
     }
 }
 
-/// Clusters from before there were journals get them.
+/// Enables journals for clusters created before journals existed.
 fn yes() -> bool {
     true
 }
 
-/// The usual cluster: three apiservers, two controller-managers and three nodes, `fast`, and nothing to break it with.
+/// Three API servers, two controller managers and three nodes, with `fast` timing and without links.
 impl Default for Options {
     fn default() -> Self {
         Self {

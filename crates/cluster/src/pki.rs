@@ -11,16 +11,16 @@ use time::{Duration, OffsetDateTime};
 
 use crate::files::write_private;
 
-/// The name that every apiserver's certificate has, whatever its address.
+/// The DNS name in every API server's certificate, regardless of its address.
 pub const APISERVER: &str = "apiserver.squall";
 /// The names of the CA's files.
 const CERTIFICATE: &str = "ca.crt";
 const KEY: &str = "ca.key";
-/// The key that signs the tokens of service accounts.
+/// The file with the key that signs service account tokens.
 pub const TOKENS: &str = "sa.key";
-/// How long certificates are valid, longer than any cluster lives.
+/// The validity of certificates in years, which is longer than any cluster lives.
 const YEARS: i64 = 10;
-/// The names by which programs in pods know the apiservers.
+/// The DNS names under which pods reach the API servers.
 const IN_PODS: [&str; 4] =
     ["kubernetes", "kubernetes.default", "kubernetes.default.svc", "kubernetes.default.svc.cluster.local"];
 
@@ -38,12 +38,12 @@ pub struct Subject<'a> {
     pub group: &'a str,
     /// The addresses of a server; empty for a client.
     pub addresses: &'a [String],
-    /// The name of a server, whatever its address.
+    /// The DNS name of a server, regardless of its address.
     pub server_name: Option<&'static str>,
 }
 
 impl Authority {
-    /// Creates a CA and writes it to a folder.
+    /// Creates a CA and writes it to a directory.
     pub fn create(folder: &Path) -> anyhow::Result<Self> {
         let (params, key) = (ca_params()?, KeyPair::generate()?);
         let certificate = params.self_signed(&key)?.pem();
@@ -52,12 +52,12 @@ impl Authority {
         Ok(Self { issuer: Issuer::new(params, key), certificate })
     }
 
-    /// Whether a folder has the key of a CA, which issuing certificates takes.
+    /// Returns whether a directory contains the CA key, which is needed to issue certificates.
     pub fn has_key(folder: &Path) -> bool {
         folder.join(KEY).exists()
     }
 
-    /// Reads the CA from a folder.
+    /// Reads the CA from a directory.
     pub fn open(folder: &Path) -> anyhow::Result<Self> {
         let read = |name: &str| {
             let path = folder.join(name);
@@ -81,7 +81,7 @@ impl Authority {
     /// Issues a certificate whose subject is in a second group.
     pub fn issue_with_group(&self, subject: &Subject<'_>, group: &str) -> anyhow::Result<(String, String)> {
         let mut params = params(subject.user, subject.group)?;
-        // The same attribute as the first group, by its number: a name has each only once.
+        // Specify the organization attribute by its OID, because rcgen allows each attribute type only once.
         params.distinguished_name.push(DnType::CustomDnType(vec![2, 5, 4, 10]), group);
         self.sign(params, subject)
     }
@@ -108,7 +108,7 @@ impl Authority {
         Ok((certificate.pem(), key.serialize_pem()))
     }
 
-    /// Issues a certificate, and writes it and its key to a folder.
+    /// Issues a certificate, and writes it and its key to a directory.
     pub fn issue_to(&self, folder: &Path, name: &str, subject: &Subject<'_>) -> anyhow::Result<()> {
         let (certificate, key) = self.issue(subject)?;
         write_private(&folder.join(format!("{name}.crt")), certificate.as_bytes())?;
@@ -116,14 +116,14 @@ impl Authority {
     }
 }
 
-/// Creates the key of service accounts' tokens in a folder, unless it is there. It stays the same for as long as the cluster
-/// lives: another one would end all tokens.
+/// Creates the service account key in a directory, unless it exists. The key never changes, because a new one would
+/// invalidate all tokens.
 pub fn keep_token_key(folder: &Path) -> anyhow::Result<()> {
     let path = folder.join(TOKENS);
     if path.exists() { Ok(()) } else { write_private(&path, KeyPair::generate()?.serialize_pem().as_bytes()) }
 }
 
-/// Returns the same parameters each time: the name and the key identify an issuer.
+/// Returns the CA parameters, which must always be the same, because the name and the key identify an issuer.
 fn ca_params() -> anyhow::Result<CertificateParams> {
     let mut params = params("squall-ca", "squall")?;
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
@@ -156,7 +156,7 @@ mod tests {
             [0, now, years(9), years(11)].map(|at| is_valid_at(certificate.der(), at)),
             [false, true, true, false]
         );
-        // Its year does not fit into two digits.
+        // This expiry year cannot be encoded with two digits.
         let mut old = params("a", "b").unwrap();
         old.not_after = OffsetDateTime::now_utc() + Duration::days(365 * 40);
         let old = old.self_signed(&KeyPair::generate().unwrap()).unwrap();
@@ -170,7 +170,7 @@ mod tests {
         let mut several = params("system:node:node-1", "system:nodes").unwrap();
         several.distinguished_name.push(DnType::CountryName, "SI");
         assert_eq!(owner(several), Some(Caller::new("system:node:node-1", &["system:nodes"])));
-        // One that is also a server, with all that this brings.
+        // A certificate with server extensions.
         let mut server = ca_params().unwrap();
         server.subject_alt_names.push(SanType::IpAddress([127, 0, 0, 1].into()));
         assert_eq!(owner(server), Some(Caller::new("squall-ca", &["squall"])));

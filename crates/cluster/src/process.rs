@@ -1,5 +1,4 @@
-//! The processes of members: how long they live, and how one is known by its pid and start time, since a pid alone may have
-//! been reused.
+//! Member processes and their lifetime. A process is identified by its PID and start time, because a PID may be reused.
 
 use std::fs;
 use std::time::Duration;
@@ -8,11 +7,11 @@ use anyhow::{Context, bail};
 use rustix::process::{Pid, Signal, kill_process, kill_process_group};
 use serde::{Deserialize, Serialize};
 
-/// A process that was started.
+/// The identity of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessId {
     pid: i32,
-    /// In clock ticks since the machine started.
+    /// The start time, in clock ticks since boot.
     started: u64,
 }
 
@@ -20,21 +19,21 @@ pub struct ProcessId {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProcessState {
-    /// It is running.
+    /// The process is running.
     Running,
-    /// It is frozen by a signal (SIGSTOP).
+    /// The process is paused by SIGSTOP.
     Paused,
-    /// It has ended.
+    /// The process has exited.
     Stopped,
 }
 
-/// How often to look whether a process has ended.
+/// How often to check whether a process has exited.
 const LOOK: Duration = Duration::from_millis(100);
 
-/// Waits until the process that has this pid now has ended.
+/// Waits until the process that currently has this PID exits.
 ///
 /// # Errors
-/// If there is no such process.
+/// Fails if there is no such process.
 pub async fn ended(pid: u32) -> anyhow::Result<()> {
     let process = ProcessId::of(pid)?;
     while process.state() != ProcessState::Stopped {
@@ -44,14 +43,14 @@ pub async fn ended(pid: u32) -> anyhow::Result<()> {
 }
 
 impl ProcessId {
-    /// Identifies the process that has this pid now.
+    /// Identifies the process that currently has this PID.
     pub fn of(pid: u32) -> anyhow::Result<Self> {
         let pid = i32::try_from(pid).context("converting the pid")?;
-        let Some(seen) = look(pid) else { bail!("process {pid} ended immediately") };
+        let Some(seen) = look(pid) else { bail!("process {pid} exited immediately") };
         Ok(Self { pid, started: seen.started })
     }
 
-    /// Returns the pid, which may be reused once the process has ended.
+    /// Returns the PID, which may be reused once the process has exited.
     pub fn pid(self) -> i32 {
         self.pid
     }
@@ -60,7 +59,8 @@ impl ProcessId {
     pub fn state(self) -> ProcessState {
         match look(self.pid) {
             Some(seen) if seen.started == self.started => match seen.state {
-                // The first thread is gone, but a thread that waits for the disk still holds the files and ports.
+                // The main thread has exited, but a thread that is waiting for the disk still holds the files and
+                // ports.
                 'Z' if seen.threads > 1 => ProcessState::Running,
                 'Z' | 'X' => ProcessState::Stopped,
                 'T' | 't' => ProcessState::Paused,
@@ -70,7 +70,7 @@ impl ProcessId {
         }
     }
 
-    /// Sends a signal, unless the process has ended.
+    /// Sends a signal, unless the process has exited.
     pub fn signal(self, signal: Signal) -> anyhow::Result<()> {
         if self.state() == ProcessState::Stopped {
             return Ok(());
@@ -78,7 +78,7 @@ impl ProcessId {
         self.send(signal, kill_process)
     }
 
-    /// Sends a signal to the process group that the process leads, unless the process has ended.
+    /// Sends a signal to the process group that the process leads, unless the process has exited.
     pub fn signal_group(self, signal: Signal) -> anyhow::Result<()> {
         if self.state() == ProcessState::Stopped {
             return Ok(());
@@ -99,13 +99,13 @@ impl ProcessId {
 struct Seen {
     state: char,
     threads: u32,
-    /// In clock ticks since the machine started.
+    /// The start time, in clock ticks since boot.
     started: u64,
 }
 
 fn look(pid: i32) -> Option<Seen> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name is in brackets and may contain anything.
+    // The name is in parentheses and may contain any character.
     let fields: Vec<&str> = stat.rsplit_once(") ")?.1.split(' ').collect();
     Some(Seen {
         state: fields.first()?.chars().next()?,
@@ -114,7 +114,8 @@ fn look(pid: i32) -> Option<Seen> {
     })
 }
 
-/// Pauses between polls for a condition without an event: the end of a process that is not a child, another's lock.
+/// Sleeps between polls for a condition that has no event, such as the exit of a non-child process or the release of a
+/// lock.
 pub fn wait_a_moment() {
     #[expect(clippy::disallowed_methods, reason = "there is nothing to wait for but time")]
     std::thread::sleep(Duration::from_millis(5));
@@ -123,9 +124,9 @@ pub fn wait_a_moment() {
 /// Whether members outlive the process that starts them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Lifetime {
-    /// They end with it, however it ends.
+    /// The members exit with the launcher, however it exits.
     Attached,
-    /// They keep running.
+    /// The members keep running.
     Detached,
 }
 

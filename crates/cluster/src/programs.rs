@@ -1,4 +1,5 @@
-//! The programs of the members: separate ones beside this program, or this one program, which is all of them.
+//! Locates the binaries of the members. They are either separate files next to the current binary, or the current
+//! multi-call binary itself.
 
 use std::ffi::OsStr;
 use std::os::unix::process::CommandExt;
@@ -8,35 +9,36 @@ use std::sync::OnceLock;
 
 use anyhow::{Context, bail};
 
-/// The separate programs that every cluster needs.
+/// The separate binaries that every cluster needs.
 const NEEDED: [&str; 3] = ["apiserver", "kubelet-sim", "controller-manager"];
-/// The program that is all programs.
+/// The name of the multi-call binary.
 const ONE: &str = "squall";
 
-/// Set by the program that is all programs.
+/// Set if the current binary is the multi-call binary.
 static THIS_ONE: OnceLock<()> = OnceLock::new();
 
-/// Where the programs of the members are.
+/// The location of the members' binaries.
 #[derive(Debug, Clone)]
 pub enum Programs {
-    /// Separate files in a folder.
+    /// Separate binaries in a directory.
     Folder(PathBuf),
-    /// One file, which is the program by whose name it is called.
+    /// One multi-call binary, which acts according to the name that it is called by.
     One(PathBuf),
 }
 
 impl Programs {
-    /// Notes that this program is all of them.
+    /// Declares that the current binary is the multi-call binary.
     pub fn are_this_one() {
         THIS_ONE.get_or_init(|| ());
     }
 
-    /// Finds the programs: this one, or those in this program's own folder or the one above.
+    /// Finds the binaries: the current multi-call binary, or the separate ones in the current binary's directory or its
+    /// parent.
     ///
     /// # Errors
-    /// If they are not there.
+    /// Fails if the binaries are missing.
     pub fn find() -> anyhow::Result<Self> {
-        let own = std::env::current_exe().context("finding this program")?;
+        let own = std::env::current_exe().context("finding the current binary")?;
         if THIS_ONE.get().is_some() {
             return Ok(Self::One(own));
         }
@@ -44,16 +46,16 @@ impl Programs {
         match own.ancestors().skip(1).take(2).find(|folder| has_all(folder)) {
             Some(folder) => Ok(Self::Folder(folder.to_owned())),
             None => bail!(
-                "the programs apiserver, controller-manager and kubelet-sim are not beside {}; build them with \"cargo build --release\"",
+                "the binaries apiserver, controller-manager and kubelet-sim are not next to {}; build them with \"cargo build --release\"",
                 own.display()
             ),
         }
     }
 
-    /// Returns a command that runs a program, without input.
+    /// Returns a command that runs a binary with empty standard input.
     ///
     /// # Errors
-    /// If there is no pipe to be had.
+    /// Fails if a pipe cannot be created.
     pub fn command(&self, program: &str) -> anyhow::Result<Command> {
         let mut command = match self {
             Self::Folder(folder) => Command::new(folder.join(program)),
@@ -68,16 +70,16 @@ impl Programs {
     }
 }
 
-/// Returns an input that is at its end. `/dev/null` would be another, but not every place has it.
+/// Returns an empty standard input. This uses a closed pipe, because `/dev/null` does not exist everywhere.
 ///
 /// # Errors
-/// If there is no pipe to be had.
+/// Fails if a pipe cannot be created.
 pub fn nothing() -> anyhow::Result<Stdio> {
     let (reader, _) = std::io::pipe().context("opening a pipe")?;
     Ok(reader.into())
 }
 
-/// Returns the name under which a user calls this program: `ctl`, or `squall`.
+/// Returns the name by which the user calls this binary: `ctl` or `squall`.
 #[must_use]
 pub fn own_name() -> &'static str {
     let called = std::env::args_os().next();

@@ -1,5 +1,5 @@
-//! Waits until a cluster is ready: every member is running and does its work. A cluster that has been ready before may
-//! have lost members for good; the others are then enough if the apiservers among them are a quorum.
+//! Waits until a cluster is ready, which means that every member is running and working. A cluster that has been ready
+//! before may have lost members permanently; it is then usable if the remaining API servers form a quorum.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -22,19 +22,19 @@ use crate::programs::own_name;
 
 /// Interval between checks of the members.
 const LOOK: Duration = Duration::from_millis(10);
-/// The rest for each node, whose state takes time to read.
+/// The additional interval per node, because reading the nodes takes time.
 const LOOK_AT_NODE: Duration = Duration::from_micros(100);
 /// Deadline for each request to a member.
 const ASK: Duration = Duration::from_secs(2);
 /// The namespace of the nodes' Leases.
 const NODE_LEASES: &str = "kube-node-lease";
 
-/// A member that has ended on its own.
+/// A member that has exited unexpectedly.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failed {
     /// Name of the member.
     pub member: MemberName,
-    /// Description of its end, with the last line of its log.
+    /// A description of the exit, with the last line of the member's log.
     pub reason: String,
 }
 
@@ -43,17 +43,17 @@ pub struct Failed {
 enum Missing {
     /// Every member must run.
     Nobody,
-    /// Members of a cluster that has been ready before, as long as there is a quorum.
+    /// Members may be missing if the cluster has been ready before and still has a quorum.
     AllButAQuorum,
 }
 
-/// Waits until every member is ready. Fails if a member ends or is paused, or if it takes longer than `patience`.
+/// Waits until every member is ready. Fails if a member exits or is paused, or after `timeout`.
 pub async fn wait_until_ready(cluster: &mut Cluster, client: &Client, patience: Duration) -> anyhow::Result<()> {
     wait(cluster, client, patience, Missing::Nobody).await.map(drop)
 }
 
-/// Waits until every member is ready, except those that have ended on their own, and returns these. Fails like
-/// [`wait_until_ready`] if the cluster is new or the other apiservers are no quorum.
+/// Waits until every member is ready, except those that have exited unexpectedly, and returns those. Fails like
+/// [`wait_until_ready`] if the cluster is new or the remaining API servers do not form a quorum.
 pub async fn wait_until_usable(
     cluster: &mut Cluster,
     client: &Client,
@@ -74,7 +74,7 @@ async fn wait(
     let mut failed = Vec::new();
     loop {
         let seen = look(cluster, &client, &failed).await;
-        // Checked last: a member may have ended during the other checks.
+        // Check this last, because a member may have exited during the other checks.
         let known = failed.len();
         failed = cluster.failures();
         if let Some(first) = failed.first() {
@@ -99,7 +99,7 @@ async fn wait(
     }
 }
 
-/// Checks that the apiservers that have not failed are a quorum.
+/// Checks that the API servers that have not failed form a quorum.
 fn check_quorum(cluster: &Cluster, failed: &[Failed]) -> anyhow::Result<()> {
     let is_apiserver = |member: &MemberName| member.role == Role::Apiserver;
     let all = cluster.members().into_iter().filter(is_apiserver).count();
@@ -108,8 +108,8 @@ fn check_quorum(cluster: &Cluster, failed: &[Failed]) -> anyhow::Result<()> {
     let reasons = || failed.iter().map(|failed| failed.reason.as_str()).collect::<Vec<_>>().join("\n");
     ensure!(
         left > all / 2,
-        "{}\n{left} of {all} apiservers are left, which is no quorum; start again from a snapshot: \"{} snapshot \
-         restore FILE --dir DIR\", with another folder",
+        "{}\n{left} of {all} apiservers are left, which is not a quorum; start again from a snapshot: \"{} snapshot \
+         restore FILE --dir DIR\", with another directory",
         reasons(),
         own_name()
     );
@@ -139,10 +139,10 @@ async fn look(cluster: &Cluster, client: &Client, failed: &[Failed]) -> Result<(
     let crowd = if members.contains(&CROWD) { cluster.options().nodes } else { 0 };
     let crowd = (0..crowd).map(|index| MemberName { role: Role::Kubelet, index });
     let kubelets = members.into_iter().filter(|member| member.role == Role::Kubelet);
-    nodes(cluster, client, kubelets.chain(crowd)).await
+    check_nodes(cluster, client, kubelets.chain(crowd)).await
 }
 
-/// Connects by the folder's descriptor, because socket paths must be short.
+/// Connects to a runtime through the directory's descriptor, because socket paths must be short.
 fn reach_runtime(cluster: &Cluster, node: usize) -> std::io::Result<()> {
     let folder = File::open(cluster.folder())?;
     UnixStream::connect(format!("/proc/self/fd/{}/{}", folder.as_raw_fd(), runtime_socket(node))).map(drop)
@@ -150,7 +150,7 @@ fn reach_runtime(cluster: &Cluster, node: usize) -> std::io::Result<()> {
 
 /// Checks that every node is ready, and that each kubelet that was just started has renewed its Lease since then: the
 /// Node may still show an earlier state.
-async fn nodes(cluster: &Cluster, client: &Client, kubelets: impl Iterator<Item = MemberName>) -> Result<(), String> {
+async fn check_nodes(cluster: &Cluster, client: &Client, kubelets: impl Iterator<Item = MemberName>) -> Result<(), String> {
     let unable = |error: squall_client::Error| error.to_string();
     let nodes: Vec<Node> = Api::new(client.clone(), "").list("", "").await.map_err(unable)?;
     let nodes: BTreeMap<&str, &Node> = nodes.iter().map(|node| (node.metadata.name.as_str(), node)).collect();

@@ -25,7 +25,7 @@ use crate::guard::{open_lock, own_temporary};
 use crate::lock::FolderLock;
 use crate::programs::own_name;
 
-/// The longest path that a network's file may name, in bytes.
+/// The maximum length of the path in a network's file, in bytes.
 const LONGEST_PATH: u64 = 4096;
 
 /// The files that record which cluster has which network. Other launchers wait while this value exists.
@@ -35,8 +35,8 @@ pub struct Registry {
     _lock: FolderLock,
 }
 
-/// A network that a new cluster has for itself. While this exists, no other launcher of this user takes it: until the
-/// members listen there, nothing else shows that it is in use.
+/// A network that is reserved for a new cluster. While this value exists, no other launcher of this user takes the
+/// network. Until the members listen on it, nothing else shows that it is in use.
 #[derive(Debug)]
 pub struct Reservation {
     pub network: Network,
@@ -65,7 +65,7 @@ impl Registry {
     pub fn reserve_unused(self, nodes: usize, owner: &Path) -> anyhow::Result<Reservation> {
         let mut networks: Vec<Network> = Network::all().collect();
         fastrand::shuffle(&mut networks);
-        // Few networks have room for many nodes, so those are taken last.
+        // Few networks have capacity for many nodes, so those are taken last.
         networks.sort_by_key(|network| network.is_wide());
         networks.retain(|network| nodes <= MAX_NODES || network.is_wide());
         for even_of_stopped_clusters in [false, true] {
@@ -160,7 +160,7 @@ impl Drop for NetworkFile {
 }
 
 impl Network {
-    /// Whether no apiserver listens there, whatever its number.
+    /// Returns whether no API server address of the network has a listener.
     fn is_silent(self) -> bool {
         (0..MAX_EVER_APISERVERS).all(|index| self.apiserver(index).parse().is_ok_and(|address| probe(address).is_ok()))
     }

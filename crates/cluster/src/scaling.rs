@@ -15,14 +15,14 @@ use crate::programs::own_name;
 
 /// How long a new member may take to catch up.
 const CATCH_UP: Duration = Duration::from_secs(120);
-/// How long the group may take to remove a member.
+/// The timeout for removing a member from the Raft group.
 const LET_GO: Duration = Duration::from_secs(30);
 /// Interval between checks that the new member is still running.
 const LOOK: Duration = Duration::from_millis(50);
 
 impl Cluster {
-    /// Starts another apiserver and adds it to the group. Returns when it has caught up and votes. A failure is undone.
-    /// After an interruption, [`Cluster::remove_apiserver`] undoes the change.
+    /// Starts another API server and adds it to the Raft group. Returns once it has caught up and is a voter. A failure
+    /// is rolled back. After an interruption, use [`Cluster::remove_apiserver`] to undo the change.
     pub async fn add_apiserver(&mut self) -> anyhow::Result<MemberName> {
         let _lock = self.folder.lock()?;
         ensure!(
@@ -38,7 +38,7 @@ impl Cluster {
         let authority =
             Authority::open(&self.folder.pki()).context("opening the CA for the new member's certificate")?;
         let client = self.client()?;
-        // Recorded first: whatever happens next, it can be found and ended.
+        // Record the member first, so it can be found and stopped whatever happens next.
         self.folder.set_apiservers(|apiservers| apiservers.push(index))?;
         if let Err(error) = self.begin(member, &authority, &client).await {
             let gone = client.with_deadline(LET_GO).remove_member(raft_id(member.index)).await;
@@ -77,7 +77,7 @@ impl Cluster {
         }
     }
 
-    /// Removes an apiserver from the group, whether or not it is running, ends it and removes its data.
+    /// Removes an API server from the Raft group, whether or not it is running, then stops it and deletes its data.
     pub async fn remove_apiserver(&mut self, member: MemberName) -> anyhow::Result<()> {
         let _lock = self.folder.lock()?;
         ensure!(member.role == Role::Apiserver, "{member} is not an apiserver; only apiservers can be removed");
@@ -93,7 +93,7 @@ impl Cluster {
         update_kubeconfig(&self.folder)
     }
 
-    /// Ends a member that is no longer in the group, and removes its files. Its log stays.
+    /// Stops a member that is no longer in the Raft group, and deletes its files except for its log.
     fn take_away(&mut self, member: MemberName) -> anyhow::Result<()> {
         self.end(&[member])?;
         let pki = self.folder.pki();

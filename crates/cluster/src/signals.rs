@@ -1,4 +1,4 @@
-//! The processes of a cluster's members: which is which, their state, signals to them, and their end.
+//! Finds the processes of a cluster's members, reads their state, and signals or stops them.
 
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
@@ -17,24 +17,24 @@ use crate::member::{CROWD, MemberName, Role};
 use crate::process::wait_a_moment;
 use crate::process::{ProcessId, ProcessState};
 
-/// Finds the processes of the members and sends signals to them, whichever launcher has started them.
+/// Finds and signals the member processes, regardless of which launcher started them.
 #[derive(Debug, Clone, Copy)]
 pub struct Signals<'a>(pub &'a Folder);
 
-/// A member's process, as recorded in the folder.
+/// A member's process, as recorded in the cluster directory.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 struct Started {
     process: ProcessId,
 }
 
 impl Signals<'_> {
-    /// Records the process of a member in the folder.
+    /// Records the process of a member in the cluster directory.
     pub fn record(self, member: MemberName, process: ProcessId) -> anyhow::Result<()> {
         write_json(&self.0.record(member), &Started { process })
     }
 
-    /// Returns a member's process: the recorded one, if it is still alive; else the one found on this machine; else the
-    /// recorded one, which has ended. `None` if there never was one.
+    /// Returns a member's process. Prefers the recorded process if it is alive, then a process found on the host, then
+    /// the recorded process that has exited. Returns `None` if there never was one.
     pub fn process(self, member: MemberName) -> Option<ProcessId> {
         let written = read_json::<Started>(&self.0.record(member)).ok().map(|started| started.process);
         let is_it = |process: &ProcessId| process.state() != ProcessState::Stopped && is_in(*process, self.0.path());
@@ -47,11 +47,11 @@ impl Signals<'_> {
         found.map(|found| found.process).or(ended)
     }
 
-    /// Returns the state of a member's process, and its pid if it has not ended.
+    /// Returns the state of a member's process, and its PID if it has not exited.
     pub fn state(self, member: MemberName) -> (ProcessState, Option<i32>) {
         if self.0.is_in_crowd(member) {
             let shared = self.state(CROWD);
-            // A process that does not answer is starting, and its nodes with it.
+            // If the multi-node kubelet does not respond, it is still starting, and its nodes start with it.
             let has_ended = || crowd::ended(self.0).is_ok_and(|ended| ended.contains(&member));
             let is_gone = shared.0 == ProcessState::Running && has_ended();
             return if is_gone { (ProcessState::Stopped, None) } else { shared };
@@ -64,13 +64,13 @@ impl Signals<'_> {
 
     /// Returns the members that are running or paused.
     pub fn alive(self) -> Vec<MemberName> {
-        // One search of the machine for all that have no record.
+        // Search the host once for all members that have no record.
         let is_deserted = working_in(self.0.path()).is_empty();
         let members = self.0.members().into_iter().filter(|member| !is_deserted || self.0.record(*member).exists());
         members.filter(|member| self.state(*member).0 != ProcessState::Stopped).collect()
     }
 
-    /// Returns the process of a running member; `None` if it shares one with other nodes.
+    /// Returns the process of a running member, or `None` if it runs inside the multi-node kubelet.
     fn running(self, member: MemberName) -> anyhow::Result<Option<ProcessId>> {
         if self.0.is_in_crowd(member) {
             ensure!(self.state(member).0 != ProcessState::Stopped, "{member} is not running");
@@ -81,7 +81,7 @@ impl Signals<'_> {
         Ok(Some(process))
     }
 
-    /// Freezes a member.
+    /// Pauses a member.
     pub fn pause(self, member: MemberName) -> anyhow::Result<()> {
         match self.running(member)? {
             Some(process) => process.signal(Signal::STOP),
@@ -92,12 +92,12 @@ impl Signals<'_> {
         }
     }
 
-    /// Resumes a frozen member.
+    /// Resumes a paused member.
     pub fn resume(self, member: MemberName) -> anyhow::Result<()> {
         self.running(member)?.map_or(Ok(()), |process| process.signal(Signal::CONT))
     }
 
-    /// Kills these members at the same time, and waits for their end.
+    /// Kills the given members simultaneously and waits for them to exit.
     pub fn kill(self, members: &[MemberName]) -> anyhow::Result<()> {
         for member in members {
             match self.running(*member)? {
@@ -108,7 +108,7 @@ impl Signals<'_> {
         members.iter().try_for_each(|member| self.wait_stopped(*member))
     }
 
-    /// Asks a member to end, and waits for its end.
+    /// Sends SIGTERM to a member and waits for it to exit.
     pub fn stop(self, member: MemberName) -> anyhow::Result<()> {
         match self.running(member)? {
             // A paused process does not react to SIGTERM.
@@ -121,14 +121,14 @@ impl Signals<'_> {
     fn wait_stopped(self, member: MemberName) -> anyhow::Result<()> {
         let start = Instant::now();
         while self.state(member).0 != ProcessState::Stopped {
-            ensure!(start.elapsed() < 2 * STOP_PATIENCE, "{member} did not end within {:?}", 2 * STOP_PATIENCE);
+            ensure!(start.elapsed() < 2 * STOP_PATIENCE, "{member} did not exit within {:?}", 2 * STOP_PATIENCE);
             wait_a_moment();
         }
         Ok(())
     }
 
-    /// Ends these members: sends SIGTERM first, and kills those that do not end in time. Those that need an apiserver to
-    /// end cleanly go first.
+    /// Stops the given members. Sends SIGTERM first, and kills those that do not exit in time. Members that need an API
+    /// server to shut down cleanly are stopped first.
     pub fn end(self, members: &[MemberName]) -> anyhow::Result<()> {
         let is_needed = |member: &&MemberName| matches!(member.role, Role::Apiserver | Role::Links);
         let (needed, others): (Vec<&MemberName>, Vec<&MemberName>) = members.iter().partition(is_needed);
@@ -139,7 +139,7 @@ impl Signals<'_> {
         Ok(())
     }
 
-    /// Ends processes in the folder that do not belong to a current member.
+    /// Stops the processes in the cluster directory that do not belong to a current member.
     pub fn end_others(self) -> anyhow::Result<()> {
         let found = working_in(self.0.path());
         if found.is_empty() {
@@ -150,7 +150,7 @@ impl Signals<'_> {
         found::end(&found.filter(|process| !known.contains(process)).collect::<Vec<_>>())
     }
 
-    /// Describes a member that has ended on its own, with the last line of its log.
+    /// Describes a member that has exited unexpectedly, including the last line of its log.
     pub fn failure(self, member: MemberName) -> Option<String> {
         if !self.0.record(member).exists() || self.state(member).0 != ProcessState::Stopped {
             return None;

@@ -1,4 +1,4 @@
-//! Snapshot files: their summaries, and clusters that start from one. The apiserver program reads and writes them.
+//! Summarizes snapshot files and creates clusters from them. The `apiserver` binary reads and writes the files.
 
 use std::ffi::OsStr;
 use std::path::Path;
@@ -37,7 +37,7 @@ impl Cluster {
         let summary = snapshot_summary(file)?;
         let (path, _lock) = prepare(path, &options)?;
         if Self::exists(&path) {
-            bail!("there is already a cluster in {}; choose another folder with --dir", path.display());
+            bail!("there is already a cluster in {}; choose another directory with --dir", path.display());
         }
         let reservation = match summary.members.values().find_map(|url| Network::of_apiserver(url)) {
             Some(network) => Registry::lock()?.reserve(network, options.nodes, &path).context(
@@ -53,10 +53,11 @@ impl Cluster {
 }
 
 impl Cluster {
-    /// Creates a cluster that shows the state of a journal at a revision (without one, at its end), without starting it. It has
-    /// the whole journal and no controllers, and refuses every write. `journal` is a folder or one file.
+    /// Creates a read-only cluster with the state of a journal at `revision`, or at its end, without starting it. The
+    /// cluster has the whole journal and no controllers, and rejects every write. `journal` is a directory or a single
+    /// file.
     pub fn replay(path: &Path, journal: &Path, revision: Option<u64>) -> anyhow::Result<(Self, SnapshotSummary)> {
-        let scratch = tempfile::tempdir().context("creating a temporary folder")?;
+        let scratch = tempfile::tempdir().context("creating a temporary directory")?;
         let (files, snapshot) = (scratch.path().join("journal"), scratch.path().join("snapshot"));
         copy_journal(journal, &files)?;
         let mut command = Programs::find()?.command("apiserver")?;
@@ -74,7 +75,7 @@ impl Cluster {
     }
 }
 
-/// Copies the files of a journal, or one file that has them all, to a new folder.
+/// Copies a journal, given as a directory or a single file, to a new directory.
 fn copy_journal(from: &Path, to: &Path) -> anyhow::Result<()> {
     make_folder(to)?;
     let copy = |from: &Path, name: &OsStr| {

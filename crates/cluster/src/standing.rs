@@ -1,4 +1,4 @@
-//! Every member at one moment: its process, its role, and the report of an apiserver about itself.
+//! A point-in-time report on every member: its process, its role, and the status that an API server reports.
 
 use std::time::Duration;
 
@@ -11,31 +11,31 @@ use crate::member::{MemberName, Role};
 use crate::process::ProcessState;
 use crate::usage::Usage;
 
-/// How long to wait for an apiserver.
+/// The timeout of a status request to an API server.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// A member at one moment.
+/// A point-in-time report on one member.
 #[derive(Debug, Clone)]
 pub struct Standing {
-    /// Its name.
+    /// The member name.
     pub member: MemberName,
-    /// The state of its process.
+    /// The state of the member's process.
     pub state: ProcessState,
-    /// The process, if it has not ended.
+    /// The PID, if the process has not exited.
     pub pid: Option<i32>,
-    /// The use of cpu and memory.
+    /// The CPU and memory usage.
     pub usage: Option<Usage>,
     /// `leader`, `follower` or `standby`; empty for members without such a role.
     pub role: &'static str,
-    /// The report of an apiserver; `None` if it does not answer.
+    /// The status of an API server, or `None` if it does not respond.
     pub status: Option<MemberStatus>,
-    /// How many entries of the log it is behind the furthest apiserver. A leader that was cut off may be behind those that
-    /// follow another.
+    /// The number of log entries by which an API server trails the most advanced one. A partitioned leader may trail
+    /// the followers of a newer leader.
     pub lag: u64,
 }
 
 impl Cluster {
-    /// Returns every member, in the order in which they are started. `client` needs the admin's certificate.
+    /// Returns a report for every member, in start order. `client` needs the admin's certificate.
     pub async fn standings(&self, client: &Client) -> Vec<Standing> {
         let client = client.with_deadline(PATIENCE);
         let mut asked = JoinSet::new();

@@ -1,4 +1,4 @@
-//! The cpu and memory usage of a process, and how long its threads waited for a processor.
+//! The CPU and memory usage of a process, and the scheduling delay of its threads.
 
 use std::fs;
 use std::path::Path;
@@ -10,23 +10,23 @@ use serde::Serialize;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Usage {
-    /// Cpu time since it started, to a hundredth of a second.
+    /// The CPU time since the process started, with a resolution of 10 ms.
     pub cpu: Duration,
     /// Resident memory, in bytes.
     pub resident_bytes: u64,
-    /// The most resident memory that it ever had, in bytes.
+    /// The peak resident memory, in bytes.
     pub peak_bytes: u64,
 }
 
 impl Usage {
-    /// Reads the usage of a process; `None` if it has ended.
+    /// Reads the usage of a process, or returns `None` if it has exited.
     #[must_use]
     pub fn of_process(pid: i32) -> Option<Self> {
         of(pid)
     }
 
-    /// Reads the memory of a process in MiB, with only its share of the pages that others have too, such as those of the
-    /// program. The shares of several processes add up to what they take of the machine.
+    /// Reads the proportional set size (PSS) of a process in MiB, which counts only its share of shared pages. The
+    /// values of several processes add up to their total memory usage.
     #[must_use]
     pub fn proportional_mib(pid: i32) -> Option<f64> {
         bytes_in(&format!("/proc/{pid}/smaps_rollup"), "Pss:").map(mib)
@@ -38,7 +38,7 @@ impl Usage {
         mib(self.resident_bytes)
     }
 
-    /// Returns the most resident memory that it ever had, in MiB.
+    /// Returns the peak resident memory, in MiB.
     #[must_use]
     pub fn peak_mib(&self) -> f64 {
         mib(self.peak_bytes)
@@ -55,7 +55,8 @@ const TICK: Duration = Duration::from_millis(10);
 
 fn of(pid: i32) -> Option<Usage> {
     let stat = fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The name is in brackets and may contain anything; user and system time are the 12th and 13th field after it.
+    // The name is in parentheses and may contain any character. User and system time are the 12th and 13th fields after
+    // it.
     let mut fields = stat.rsplit_once(") ")?.1.split(' ').skip(11);
     let ticks = fields.next()?.parse::<u32>().ok()? + fields.next()?.parse::<u32>().ok()?;
     let statm = fs::read_to_string(format!("/proc/{pid}/statm")).ok()?;
@@ -72,21 +73,22 @@ fn bytes_in(file: &str, label: &str) -> Option<u64> {
     Some(amount.parse::<u64>().ok()?.saturating_mul(1 << 10))
 }
 
-/// How long a thread has run since it started, and how long it was ready to run but had to wait.
+/// How long a thread has run, and how long it was runnable but had to wait.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ThreadTime {
-    /// The thread's number, which no other thread of the machine has.
+    /// The thread ID, which is unique on the host.
     pub thread: i32,
-    /// The time that it ran.
+    /// The time spent running.
     pub ran: Duration,
-    /// The time that it waited for a processor.
+    /// The time spent waiting for a CPU.
     pub waited: Duration,
-    /// How often it was given a processor: once for each wake-up, and again after each time that it had to make way.
+    /// The number of times the thread was scheduled: once per wake-up and once after each preemption.
     pub turns: u64,
 }
 
 impl ThreadTime {
-    /// Reads the times of all threads of a process; none if it has ended, or if this system does not count them.
+    /// Reads the times of all threads of a process. The result is empty if the process has exited or the kernel does
+    /// not collect these statistics.
     #[must_use]
     pub fn of_process(pid: i32) -> Vec<Self> {
         let threads = fs::read_dir(format!("/proc/{pid}/task")).into_iter().flatten().flatten();
@@ -123,7 +125,7 @@ mod tests {
         let ran = || ThreadTime::of_process(pid).iter().map(|time| time.ran).sum::<std::time::Duration>();
         let before = ran();
         if before.is_zero() {
-            // This system does not count them.
+            // This kernel does not collect scheduler statistics.
             return;
         }
         while ran() == before {

@@ -1,11 +1,11 @@
-//! The addresses of a node's pods.
+//! Pod IP address ranges and allocation.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
 
 use squall_process::flags::Cidr;
 
-/// The addresses of one node: the first is its own, the rest are for its pods.
+/// The address range of one node. The first address is the node's own; the others are for its pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PodRange {
     base: u32,
@@ -13,7 +13,7 @@ pub struct PodRange {
 }
 
 impl PodRange {
-    /// Returns the range with these addresses: 8 to 65,536 of them.
+    /// Creates a range from a CIDR block, which must contain 8 to 65,536 addresses.
     pub fn of(cidr: Cidr) -> Result<Self, String> {
         match cidr.bits() {
             bits @ 3..=16 => Ok(Self { base: u32::from(cidr.base()), size: 1 << bits }),
@@ -21,26 +21,27 @@ impl PodRange {
         }
     }
 
-    /// The node's own address.
+    /// Returns the node's own address.
     #[must_use]
     pub fn node(&self) -> Ipv4Addr {
         Ipv4Addr::from(self.base.saturating_add(1))
     }
 
-    /// Returns the range that many places further on.
+    /// Returns the range of the same size that starts `count` ranges after this one.
     #[must_use]
     pub fn further(&self, places: usize) -> Self {
         let offset = u32::try_from(places).unwrap_or(u32::MAX).saturating_mul(self.size);
         Self { base: self.base.saturating_add(offset), ..*self }
     }
 
-    /// Returns how many places further on an address is; `None` if it is before this range.
+    /// Returns the index of the range that contains `address`, counting from this range, or `None` if the address is
+    /// lower than this range.
     #[must_use]
     pub fn place_of(&self, address: Ipv4Addr) -> Option<usize> {
         usize::try_from(u32::from(address).checked_sub(self.base)?.checked_div(self.size)?).ok()
     }
 
-    /// Whether an address is the node's or one of its pods'.
+    /// Returns whether `address` is in this range.
     #[must_use]
     pub fn contains(&self, address: &str) -> bool {
         let address = address.parse::<Ipv4Addr>().map(u32::from);
@@ -68,7 +69,7 @@ impl AddressPool {
         self.used.extend(address.parse::<Ipv4Addr>().ok());
     }
 
-    /// Allocates a free address; `None` if there is none.
+    /// Allocates an address, or returns `None` if the pool is exhausted.
     pub fn any(&mut self) -> Option<String> {
         let pods = 2..self.range.size.saturating_sub(1);
         let count = pods.len();

@@ -1,4 +1,5 @@
-//! Whether a node can take a pod that is bound to it. Pods that name their node themselves pass no scheduler.
+//! Node-level pod admission. Pods that set `spec.nodeName` themselves bypass the scheduler, so the kubelet checks for
+//! host port conflicts.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use squall_api::kinds::is_pod_terminal;
 use super::routes::has_host_ports;
 use crate::lifecycle::PodEvent;
 
-/// Why a node does not take a pod.
+/// The reason why a node rejects a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Refusal {
     reason: &'static str,
@@ -17,13 +18,13 @@ pub struct Refusal {
 }
 
 impl Refusal {
-    /// The event of it.
+    /// Returns the event that reports the rejection.
     pub fn event(&self) -> PodEvent {
         let (event_type, message) = (EventType::Warning, self.message.clone());
         PodEvent { container: None, event_type, reason: self.reason, message }
     }
 
-    /// The status of the pod, which never runs.
+    /// Returns the status of the rejected pod, which never runs.
     pub fn status(&self, before: &PodStatus) -> PodStatus {
         PodStatus {
             phase: "Failed".to_owned(),
@@ -34,8 +35,8 @@ impl Refusal {
     }
 }
 
-/// Looks at a pod that is new on its node, and at those that have ports of their nodes. `is_here` says which of them the
-/// node has taken.
+/// Checks a new pod for host port conflicts with `others`, the pods that use host ports. `is_admitted` returns whether
+/// this node has admitted a given pod.
 pub fn refusal(pod: &Pod, others: &[Arc<Pod>], is_here: impl Fn(&Pod) -> bool) -> Option<Refusal> {
     let is_new = pod.status.start_time.is_none() && !is_pod_terminal(pod);
     if !is_new || !has_host_ports(pod) {
@@ -90,10 +91,10 @@ mod tests {
             assert_eq!(found.is_some(), is_refused, "{port} {address}");
         }
         let new = pod("new", 80, "", "Pending");
-        assert_eq!(refusal(&new, &others, |_| false), None, "it is on another node");
+        assert_eq!(refusal(&new, &others, |_| false), None, "pods on other nodes do not conflict");
         let status = refusal(&new, &others, |_| true).unwrap().status(&new.status);
         assert_eq!((status.phase.as_str(), status.reason.as_str()), ("Failed", "NodePorts"));
         let refused = Pod { status, ..(*new).clone() };
-        assert_eq!(refusal(&refused, &others, |_| true), None, "once");
+        assert_eq!(refusal(&refused, &others, |_| true), None, "a pod is rejected only once");
     }
 }

@@ -1,7 +1,7 @@
-//! The volumes that have to be attached to a node: the kubelet says which it uses, and waits until it has them.
+//! Tracks attachable volumes: the kubelet reports them in `status.volumesInUse` and waits until they are attached.
 //!
-//! Nobody takes a volume off a node whose status says that it is used. A file for each pod names its volumes, so that a
-//! kubelet that starts again knows them.
+//! A volume is not detached while the node status lists it as in use. One file per pod lists the pod's volumes, so the
+//! set survives a kubelet restart.
 
 use std::collections::{BTreeSet, HashSet};
 use std::fs;
@@ -19,17 +19,17 @@ use crate::volumes::places::one;
 const FIRST_PAUSE: Duration = Duration::from_millis(20);
 const LONGEST_PAUSE: Duration = Duration::from_millis(500);
 
-/// The volumes that are attached to one node, or will be.
+/// The volumes that are attached to one node, or are waiting to be attached.
 pub struct Attached {
     node: String,
     folder: PathBuf,
-    /// What the node's status says.
+    /// The volumes last reported in the node status.
     told: Mutex<BTreeSet<String>>,
     changed: Notify,
 }
 
 impl Attached {
-    /// Creates the volumes of a node. An earlier kubelet may have left some in the folder.
+    /// Creates the tracker of a node. The directory may contain files from a previous kubelet.
     pub fn new(node: &str, folder: PathBuf) -> Self {
         Self { node: node.to_owned(), folder, told: Mutex::default(), changed: Notify::new() }
     }
@@ -45,27 +45,27 @@ impl Attached {
         texts.flat_map(|text| text.lines().map(str::to_owned).collect::<Vec<String>>()).collect()
     }
 
-    /// Notes what the node's status says.
+    /// Records the volumes that were reported in the node status.
     pub fn tell(&self, in_use: BTreeSet<String>) {
         *self.told.lock() = in_use;
     }
 
-    /// Whether the node's status says something else.
+    /// Returns whether the node status is out of date.
     pub fn is_untold(&self) -> bool {
         self.in_use() != *self.told.lock()
     }
 
-    /// Waits until there is something to tell.
+    /// Waits until the node status needs an update.
     pub async fn changed(&self) {
         self.changed.notified().await;
     }
 
-    /// Has the agent tell it again.
+    /// Requests another node status update.
     pub fn remind(&self) {
         self.changed.notify_one();
     }
 
-    /// Waits for the volumes of a pod, in vain only if the pod is to end.
+    /// Marks the volumes of a pod as in use and waits until they are attached. Stops waiting if the pod is deleted.
     pub async fn take(&self, client: &Client, pod: &Pod, volumes: &BTreeSet<String>) -> Result<(), String> {
         if volumes.is_empty() {
             return Ok(());
@@ -84,7 +84,7 @@ impl Attached {
                 Err(error) => error.is_not_found(),
             };
             if is_over {
-                return Err("the pod is to end before its volumes are attached".to_owned());
+                return Err("the pod was deleted before its volumes were attached".to_owned());
             }
             sleep(pause).await;
             pause = pause.saturating_mul(2).min(LONGEST_PAUSE);
@@ -92,14 +92,15 @@ impl Attached {
         Ok(())
     }
 
-    /// Gives up the volumes of a pod whose containers are gone.
+    /// Releases the volumes of a pod whose containers are gone.
     pub fn leave(&self, uid: &str) {
         if fs::remove_file(self.file(uid)).is_ok() {
             self.changed.notify_one();
         }
     }
 
-    /// Gives up the volumes of all other pods: the node may have been down when they ended.
+    /// Releases the volumes of all pods that are not in `uids`. Those pods may have been deleted while the node was
+    /// down.
     pub fn keep(&self, uids: &HashSet<&str>) {
         for file in fs::read_dir(&self.folder).into_iter().flatten().flatten() {
             if let Some(uid) = file.file_name().to_str().filter(|uid| !uids.contains(uid)) {
@@ -109,7 +110,8 @@ impl Attached {
     }
 }
 
-/// Whether a node has a volume and says that it uses it. One of both alone would not do: the volume could go meanwhile.
+/// Returns whether a volume is both attached and reported as in use. Without the report, the volume could be detached
+/// at any time.
 fn has(node: &Node, volume: &str) -> bool {
     let status = &node.status;
     status.volumes_in_use.iter().any(|used| used == volume)
@@ -127,7 +129,7 @@ mod tests {
         for (uid, volumes) in [("a", "one\ntwo"), ("b", "two"), ("c", "three")] {
             fs::write(folder.join(uid), volumes).unwrap();
         }
-        // A kubelet that starts again knows them.
+        // A restarted kubelet reads the volumes from the files.
         let all = Attached::new("node-0", folder.clone());
         let left = |expected: &[&str]| assert_eq!(all.in_use().iter().collect::<Vec<_>>(), expected);
         left(&["one", "three", "two"]);

@@ -1,4 +1,4 @@
-//! The facts about a container's commands that the runtime needs. Pure.
+//! Derives the command and process settings of a container for the runtime. Performs no I/O.
 
 use squall_api::core::v1::{Container, Pod};
 use squall_proto::squall::cri::v1 as cri;
@@ -6,11 +6,12 @@ use squall_proto::squall::cri::v1 as cri;
 use crate::environment::{resolver, whole};
 use crate::lifecycle::{Role, all_containers};
 
-/// The user of a container that must not be root and names none, as in the `distroless` images.
+/// The user ID of a container that sets `runAsNonRoot` without `runAsUser`, as in the `distroless` images.
 const NOT_ROOT: u32 = 65_532;
 const LONGEST_HOST: usize = 63;
 
-/// Whether a container is to end by itself: before the others start, or since it is not started again.
+/// Returns whether a container is expected to run to completion: it is an init or ephemeral container, or its restart
+/// policy is not `Always`.
 pub fn runs_once(pod: &Pod, index: usize) -> bool {
     all_containers(pod).nth(index).is_some_and(|(role, container)| match role {
         Role::Init | Role::Ephemeral => true,
@@ -22,13 +23,13 @@ pub fn runs_once(pod: &Pod, index: usize) -> bool {
     })
 }
 
-/// Returns the commands that the hooks of a container run.
+/// Returns the commands of a container's lifecycle hooks.
 pub fn of_hooks(container: &Container) -> Vec<cri::Hook> {
     let hooks = container.lifecycle.iter().flat_map(|hooks| [&hooks.post_start, &hooks.pre_stop]).flatten();
     hooks.filter_map(|hook| Some(cri::Hook { command: hook.exec.as_ref()?.command.clone() })).collect()
 }
 
-/// Returns the settings of a container whose image is a real program, and which has these variables.
+/// Returns the process settings of a container that runs a real program. `variables` is its environment.
 pub fn of_process(pod: &Pod, container: &Container, variables: &[(String, String)]) -> cri::Process {
     let (own, all) = (container.security_context.as_deref(), pod.spec.security_context.as_ref());
     let id = |own: Option<i64>, all: Option<i64>| own.or(all).and_then(|id| u32::try_from(id).ok());

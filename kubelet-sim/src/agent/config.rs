@@ -1,4 +1,5 @@
-//! Reads the config maps and secrets whose values become variables of a container: without them, it does not start.
+//! Reads the `ConfigMap`s and Secrets that a container's environment refers to. The container cannot start without
+//! them.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +10,8 @@ use squall_client::{Api, Client, Error};
 use crate::environment::Contents;
 use crate::lifecycle::StartProblem;
 
-/// Reads the contents that become variables of a container. An optional object may be missing.
+/// Reads the objects that a container's environment variables refer to. Missing objects are skipped, as they may be
+/// optional.
 pub async fn contents(client: &Client, namespace: &str, container: &Container) -> Result<Contents, StartProblem> {
     let mut contents = Contents::default();
     let sources = || container.env.iter().filter_map(|variable| variable.value_from.as_ref());

@@ -1,4 +1,4 @@
-//! Connections from apiservers to the ports of this node's pods.
+//! Port forwarding from API servers to the pods of this node.
 
 use std::net::{IpAddr, SocketAddr};
 
@@ -13,18 +13,18 @@ use tokio::sync::mpsc;
 use tokio_stream::wrappers::ReceiverStream;
 use tonic::{Status, Streaming};
 
-/// Length of the longest piece that is passed on.
+/// Maximum size of a forwarded chunk, in bytes.
 const PIECE: usize = 16 << 10;
-/// Number of pieces that may wait to be read.
+/// Maximum number of chunks buffered for the client.
 const WAITING: usize = 16;
 
-/// Connects to a port of a pod, as from within it.
+/// Connects to a port of a pod, as if from inside the pod.
 pub async fn connect(containers: &[cri::Container], port: &proto::PodPort) -> Result<(SocketAddr, TcpStream), Status> {
     let of_pod = |c: &&cri::Container| c.pod_namespace == port.pod_namespace && c.pod_name == port.pod_name;
     let container = containers.iter().filter(|container| container.exit.is_none()).find(of_pod);
     let container = container.ok_or_else(|| Status::failed_precondition("the pod has no running container"))?;
     let ip: IpAddr = container.pod_ip.parse().map_err(|_| Status::internal("the pod has no address"))?;
-    let number = u16::try_from(port.port).map_err(|_| Status::invalid_argument("a port is at most 65535"))?;
+    let number = u16::try_from(port.port).map_err(|_| Status::invalid_argument("the port must be at most 65535"))?;
     let address = SocketAddr::new(ip, number);
     match carried::connect(address).await {
         Ok(stream) => Ok((address, stream)),
@@ -34,7 +34,7 @@ pub async fn connect(containers: &[cri::Container], port: &proto::PodPort) -> Re
     }
 }
 
-/// Carries bytes both ways, until the pod closes its side or nobody reads the answer.
+/// Copies data in both directions until the pod closes the connection or the client drops the response stream.
 pub fn carry(
     connection: TcpStream,
     mut input: Streaming<proto::ForwardInput>,
@@ -48,7 +48,7 @@ pub fn carry(
                     break;
                 }
             }
-            // The pod may still answer.
+            // Half-close only: the pod may still respond.
             drop(writer.shutdown().await);
             std::future::pending::<()>().await;
         };

@@ -1,4 +1,4 @@
-//! The handlers of probes and lifecycle hooks: commands, requests and connections to a container.
+//! Probe and lifecycle hook handlers: exec, HTTP, TCP and gRPC.
 
 use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use squall_api::intstr::IntOrString;
 use squall_process::{Timing, carried, tls};
 use squall_proto::squall::cri::v1 as cri;
 use squall_proto::squall::cri::v1::exec_input::Input;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tonic::Status;
 
@@ -23,7 +23,7 @@ use super::runtime_client::Runtime;
 use crate::lifecycle::Problem;
 use crate::runtime::SIMULATED;
 
-/// How much is kept of what a command writes (Kubernetes: 10 KiB).
+/// Maximum number of bytes of command output to keep (Kubernetes: 10 KiB).
 const MOST_TEXT: usize = 10 << 10;
 
 /// A container as the target of probes and hooks.
@@ -34,13 +34,13 @@ pub struct Target {
     pub pod_ip: String,
     pub runtime: Runtime,
     pub timing: Timing,
-    /// Whether it is a real program, which speaks TLS and gRPC if its pod says so.
+    /// Whether the container runs a real program. Only real programs are probed with TLS and gRPC.
     pub is_real: bool,
 }
 
 impl Target {
-    /// Runs the command of a probe. Its output says why it failed. One that is not simulated, such as a program of the app,
-    /// succeeds as soon as the app listens.
+    /// Runs an exec probe. On failure, the error contains the command's output. A command that the simulator does not
+    /// implement, such as an application binary, succeeds as soon as the application listens.
     pub async fn exec(&self, action: &ExecAction) -> Result<(), Problem> {
         match self.run(&action.command).await? {
             (0, output) if output.contains(SIMULATED) => {
@@ -67,22 +67,22 @@ impl Target {
         let mut text = Vec::new();
         loop {
             match pieces.message().await.map_err(failed)?.and_then(|piece| piece.output) {
-                Some(Piece::Stdout(bytes) | Piece::Stderr(bytes)) if text.len() < MOST_TEXT => text.extend(bytes),
-                Some(Piece::Stdout(_) | Piece::Stderr(_)) => {}
-                Some(Piece::ExitCode(code)) => return Ok((code, String::from_utf8_lossy(&text).into_owned())),
-                None => return Err(Problem::Error("the command ended without an exit code".to_owned())),
+                Some(Chunk::Stdout(bytes) | Chunk::Stderr(bytes)) if text.len() < MOST_TEXT => text.extend(bytes),
+                Some(Chunk::Stdout(_) | Chunk::Stderr(_)) => {}
+                Some(Chunk::ExitCode(code)) => return Ok((code, String::from_utf8_lossy(&text).into_owned())),
+                None => return Err(Problem::Error("the command exited without an exit code".to_owned())),
             }
         }
     }
 
-    /// Opens a connection.
+    /// Runs a TCP probe.
     pub async fn connect(&self, action: &TcpSocketAction) -> Result<(), Problem> {
         let address = self.address(&action.host, &action.port)?;
         let connected = carried::connect(address).await;
         connected.map(drop).map_err(|error| Problem::Failed(format!("dial tcp {address}: {error}")))
     }
 
-    /// Sends an HTTP request. Kubernetes: 200 to 399 is a success; the body does not matter.
+    /// Runs an HTTP probe. As in Kubernetes, a status from 200 to 399 is a success and the body is ignored.
     pub async fn get(&self, action: &HttpGetAction) -> Result<(), Problem> {
         match self.request(action).await? {
             200..400 => Ok(()),
@@ -90,7 +90,7 @@ impl Target {
         }
     }
 
-    /// Sends an HTTP request. Returns the status of the answer.
+    /// Sends an HTTP request and returns the response status.
     async fn request(&self, action: &HttpGetAction) -> Result<u16, Problem> {
         let address = self.address(&action.host, &action.port)?;
         let path = if action.path.starts_with('/') { action.path.clone() } else { format!("/{}", action.path) };
@@ -107,7 +107,8 @@ impl Target {
         asked.await.map_err(|error| Problem::Failed(format!("Get \"{scheme}://{address}{path}\": {error}")))
     }
 
-    /// Checks the health by gRPC. The simulated images speak only HTTP: a successful answer counts as serving.
+    /// Runs a gRPC health check. Simulated images only speak HTTP, so for them a successful HTTP response counts as
+    /// `SERVING`.
     pub async fn health(&self, action: &GrpcAction) -> Result<(), Problem> {
         let port = IntOrString::int(action.port);
         if self.is_real {
@@ -127,7 +128,8 @@ impl Target {
         }
     }
 
-    /// Runs a lifecycle hook. Kubernetes: any answer to a request is a success, and `tcpSocket` is accepted but fails.
+    /// Runs a lifecycle hook. As in Kubernetes, any HTTP response is a success, and a `tcpSocket` hook is accepted but
+    /// fails.
     pub async fn hook(&self, handler: &LifecycleHandler) -> Result<(), Problem> {
         match (&handler.exec, &handler.http_get, &handler.sleep) {
             (Some(exec), _, _) => match self.run(&exec.command).await? {
@@ -178,7 +180,7 @@ async fn status_of(
     }
 }
 
-/// Calls `grpc.health.v1.Health/Check`. Its request is a text, and its answer a number, each as the first field.
+/// Calls `grpc.health.v1.Health/Check`. The request has a string in field 1, and the response has an enum in field 1.
 async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'static str> {
     let stream = TokioIo::new(carried::connect(address).await?);
     let (mut sender, connection) = hyper::client::conn::http2::handshake(TokioExecutor::new(), stream).await?;
@@ -191,7 +193,7 @@ async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'
         let refusal = response.headers().get("grpc-status").cloned();
         let body = Limited::new(response.into_body(), MOST_TEXT).collect().await.map_err(anyhow::Error::from_boxed)?;
         let body = body.to_bytes();
-        let answer = body.get(5..).ok_or_else(|| anyhow!("no answer, but the status {refusal:?}"))?;
+        let answer = body.get(5..).ok_or_else(|| anyhow!("empty response with gRPC status {refusal:?}"))?;
         let status = usize::try_from(u32::decode(answer)?)?;
         Ok(["UNKNOWN", "SERVING", "NOT_SERVING"].get(status).copied().unwrap_or("SERVICE_UNKNOWN"))
     };
@@ -201,7 +203,7 @@ async fn serving_status(address: SocketAddr, service: &str) -> anyhow::Result<&'
     }
 }
 
-/// Waits for a result up to a limit (Kubernetes: a timeout is a failure).
+/// Runs `attempt` with a timeout. As in Kubernetes, a timeout counts as a failure.
 pub async fn within(limit: Duration, attempt: impl Future<Output = Result<(), Problem>>) -> Result<(), Problem> {
     tokio::time::timeout(limit, attempt)
         .await

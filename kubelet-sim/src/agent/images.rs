@@ -1,4 +1,4 @@
-//! Images: decides whether one has to be pulled, and records the events of the pull.
+//! Decides whether an image must be pulled, and records the events of the pull.
 
 use std::time::Duration;
 
@@ -86,14 +86,14 @@ impl Puller {
     }
 }
 
-/// Returns the problem with an image name, in Kubernetes' words; `None` if the name is valid.
+/// Returns the Kubernetes error message for an invalid image name, or `None` if the name is valid.
 fn invalid(image: &str) -> Option<String> {
     let repository = image.split('@').next().unwrap_or(image);
     let (path, tag) = match repository.rsplit_once(':') {
         Some((path, tag)) if !tag.contains('/') => (path, tag),
         _ => (repository, "latest"),
     };
-    // The first part may be a registry's host, with a port and capital letters.
+    // The first component may be a registry host, which can contain a port and upper-case letters.
     let parts: Vec<&str> = path.split('/').collect();
     let host = parts.len() > 1 && parts[0].contains(['.', ':']);
     let wrong = |part: &&str| {

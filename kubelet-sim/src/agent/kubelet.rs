@@ -12,20 +12,20 @@ use super::pods::Pods;
 use super::service;
 use super::worker::Tools;
 
-/// A kubelet. Everything that it has begun ends when its run is given up.
+/// The kubelet of one node. Dropping the future returned by [`Kubelet::run`] stops all of its tasks.
 pub struct Kubelet {
-    /// Reports on the node.
+    /// Maintains the Node and its Lease.
     pub agent: NodeAgent,
-    /// Runs the pods.
+    /// The context shared by the pod workers.
     pub tools: Tools,
-    /// The pods that the watch shows.
+    /// The cache of watched pods.
     pub placed: Arc<Placed>,
-    /// For its server.
+    /// The TLS configuration of the kubelet server.
     pub tls: Arc<ServerConfig>,
 }
 
 impl Kubelet {
-    /// Runs until something fails that a retry cannot fix.
+    /// Runs until an unrecoverable error occurs.
     pub async fn run(self, changes: ChangeReceiver) -> anyhow::Error {
         let Self { agent, tools, placed, tls } = self;
         let address = SocketAddr::from((agent.range.node(), service::PORT));

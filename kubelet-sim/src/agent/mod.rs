@@ -1,5 +1,5 @@
-//! The kubelet: registers its node, renews its Lease, runs a worker for each pod bound to it, sends the service table
-//! to its runtime, and serves requests from apiservers.
+//! The kubelet: registers its node, renews its Lease, runs a worker for each pod bound to the node, sends the Service
+//! routing table to the runtime, and serves requests from API servers.
 
 pub(crate) mod addresses;
 mod admission;
@@ -50,16 +50,16 @@ use worker::Tools;
 
 use crate::line::Line;
 
-/// Runs until `stopping` becomes true. The pods keep running without it.
+/// Runs the kubelet until `stopping` is cancelled. The pods keep running afterwards.
 pub fn run_agent(flags: KubeletFlags, stopping: CancellationToken) -> Work {
     Box::pin(work(flags, stopping))
 }
 
-/// Creates the client of a process with kubelets.
+/// Creates the API client that the kubelets of this process use.
 pub fn client_of(flags: &KubeletFlags) -> anyhow::Result<Client> {
     let connect = over_tls(tls::client(&flags.tls)?, flags.link_port);
     let gate: Gate = Arc::new(|kind, namespace, name| Box::pin(may_see(kind.info().kind, namespace, name)));
-    let client = Client::connect(&flags.apiserver, connect).context("creating a client of the apiservers")?;
+    let client = Client::connect(&flags.apiserver, connect).context("creating the API client")?;
     Ok(client.gated(gate).writing_together())
 }
 
@@ -67,7 +67,7 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
     let timing = Timing::of(flags.timing);
     let range = PodRange::of(flags.pod_cidr).map_err(anyhow::Error::msg)?;
     let (name, socket) =
-        flags.node.as_deref().zip(flags.runtime.as_deref()).context("--node and --runtime are missing")?;
+        flags.node.as_deref().zip(flags.runtime.as_deref()).context("--node and --runtime are required")?;
     let client = client_of(&flags)?;
     squall_process::faults::begin(&flags.faults)?;
     let runtime = runtime_client::connect(socket);
@@ -108,13 +108,13 @@ async fn work(flags: KubeletFlags, stopping: CancellationToken) -> anyhow::Resul
     tracing::info!(node = name, ?timing, "started");
     tokio::select! {
         () = telling => bail!("the event recorder stopped"),
-        error = client.follow_apiservers() => bail!("the watch of the apiservers failed permanently: {error}"),
-        error = nodes.follow(client.clone(), own, |_| {}) => bail!("the watch of the node failed permanently: {error}"),
+        error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
+        error = nodes.follow(client.clone(), own, |_| {}) => bail!("the node watch failed permanently: {error}"),
         error = placed.follow(&client, fields, |change| sender.send(change)) => {
-            bail!("the watch of the pods failed permanently: {error}")
+            bail!("the pod watch failed permanently: {error}")
         }
         error = services::follow(&here, &client, &runtime, &recorder, &placed, services::delay(&flags, timing)) => {
-            bail!("the watch of the services failed permanently: {error}")
+            bail!("the service watch failed permanently: {error}")
         }
         error = kubelet.run(changes) => Err(error),
         () = stopping.cancelled() => Ok(()),

@@ -1,4 +1,4 @@
-//! The node itself: its registration, heartbeat and status.
+//! Node registration, heartbeats and status updates.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ use super::volumes::Volumes;
 /// The capacity of a simulated node.
 const CAPACITY: [(&str, &str); 4] =
     [("cpu", "32"), ("memory", "128Gi"), ("ephemeral-storage", "200Gi"), ("pods", "110")];
-/// The conditions of a healthy node, in Kubernetes' words.
+/// The conditions of a healthy node, with the reasons and messages that Kubernetes uses.
 const CONDITIONS: [(&str, &str, &str, &str); 4] = [
     ("MemoryPressure", "False", "KubeletHasSufficientMemory", "kubelet has sufficient memory available"),
     ("DiskPressure", "False", "KubeletHasNoDiskPressure", "kubelet has no disk pressure"),
@@ -33,7 +33,7 @@ const CONDITIONS: [(&str, &str, &str, &str); 4] = [
 ];
 const RETRY: Duration = Duration::from_millis(50);
 
-/// Returns the processors and the memory of a node.
+/// Returns the CPU and memory capacity of a node.
 pub fn capacity() -> (Milli, Milli) {
     let amount = |resource| {
         let (_, amount) = CAPACITY.into_iter().find(|(name, _)| *name == resource)?;
@@ -42,23 +42,23 @@ pub fn capacity() -> (Milli, Milli) {
     (amount("cpu").unwrap_or_default(), amount("memory").unwrap_or_default())
 }
 
-/// Keeps a node up to date.
+/// Keeps a Node and its Lease up to date.
 pub struct NodeAgent {
     pub name: String,
     pub range: PodRange,
     pub client: Client,
     pub recorder: Recorder,
     pub timing: Timing,
-    /// The nodes that the process watches.
+    /// The cache of the nodes that this process watches.
     pub nodes: Cache<Node>,
-    /// The moment of its second heartbeat. Those of many nodes at the same time are written together.
+    /// The time of the second heartbeat. Heartbeats that many nodes send at the same time are written in one batch.
     pub beat: Instant,
-    /// Its volumes, some of which its status names.
+    /// The node's volumes. The node status lists the attachable ones.
     pub volumes: Arc<Volumes>,
 }
 
 impl NodeAgent {
-    /// Registers the node and reports on it for ever.
+    /// Registers the node, then sends heartbeats and status updates forever.
     pub async fn run(&self) -> Infallible {
         self.record(&self.new_node(), "Starting", "Starting kubelet.".to_owned());
         self.register().await;
@@ -67,7 +67,7 @@ impl NodeAgent {
         let mut beats = tokio::time::interval_at(self.beat, self.timing.node_renew);
         beats.set_missed_tick_behavior(MissedTickBehavior::Skip);
         loop {
-            // In boxes: most of the time, most nodes wait, and should be small.
+            // Box these futures to keep the task small, because most nodes are idle most of the time.
             let renewed = Box::pin(self.renew(lease)).await;
             lease = renewed.inspect_err(|error| tracing::debug!(%error, "could not renew the lease")).ok();
             let attached = &self.volumes.attached;
@@ -80,9 +80,9 @@ impl NodeAgent {
             if is_early || reported.elapsed() >= self.timing.node_status || !self.is_ready() {
                 match Box::pin(self.report()).await {
                     Ok(()) => reported = Instant::now(),
-                    // Somebody else has written to the node, perhaps to attach a volume.
+                    // Another client updated the node, for example to attach a volume.
                     Err(error) if error.is(Reason::Conflict) => attached.remind(),
-                    Err(error) => tracing::debug!(%error, "could not report the node's state"),
+                    Err(error) => tracing::debug!(%error, "could not report the node status"),
                 }
             }
         }
@@ -99,7 +99,7 @@ impl NodeAgent {
         self.nodes.get("", &self.name).is_some_and(|node| ready(&node))
     }
 
-    /// Writes the node's status, and creates the node first if it does not exist.
+    /// Writes the node status, creating the Node first if it does not exist.
     async fn report(&self) -> Result<(), Error> {
         let nodes: Api<Node> = Api::new(self.client.clone(), "");
         let now = squall_process::faults::now();
@@ -144,7 +144,7 @@ impl NodeAgent {
         ] {
             node.metadata.labels.insert(key.to_owned(), value.to_owned());
         }
-        // Clients that count the seconds in objects need to know how long a second of this cluster is.
+        // Clients need the cluster's time scale to interpret the durations in objects.
         node.metadata.annotations.insert(timing::DIVISOR.to_owned(), self.timing.divisor.to_string());
         node
     }
@@ -183,9 +183,10 @@ impl NodeAgent {
         node
     }
 
-    /// Renews the last written Lease, or else the stored one, or creates a new one.
+    /// Renews the Lease. Starts from `last` if given, otherwise from the stored Lease, and creates the Lease if it does
+    /// not exist.
     async fn renew(&self, last: Option<Lease>) -> Result<Lease, Error> {
-        // A renewal that takes much longer comes too late; the deadline leaves time to ask another apiserver.
+        // A slower renewal would be too late. This deadline leaves time to try another API server.
         let client = self.client.with_deadline(self.timing.node_renew.saturating_mul(2));
         let leases: Api<Lease> = Api::new(client, "kube-node-lease");
         let now = MicroTime::from_timestamp(squall_process::faults::now());

@@ -1,4 +1,4 @@
-//! The pods that are bound to the nodes of this process, as the watch shows them, and the way of each change to its node.
+//! Caches the pods bound to the nodes of this process, and delivers each pod change to its node.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,18 +12,17 @@ use tokio::sync::{Notify, mpsc};
 
 use super::routes;
 
-/// Maximum number of changes that wait for a node. If one does not fit, the node reads its pods from the cache.
+/// Maximum number of changes queued for a node. On overflow, the node resyncs its pods from the cache.
 const QUEUE: usize = 4_096;
 
-/// The pods, and the services that lead to others, as far as this process knows.
+/// The cached pods of this process's nodes, and all Services.
 pub struct Placed {
     /// The pods, grouped by node.
     pub pods: Cache<Pod>,
-    /// The services.
     pub services: Cache<Service>,
-    /// Tells that the table of services may have changed.
+    /// Notified when the Service routing table may have changed.
     pub changed: Notify,
-    /// The pods that have ports of their node, by uid.
+    /// The pods that use host ports, by UID.
     with_host_ports: Mutex<BTreeMap<String, Arc<Pod>>>,
 }
 
@@ -38,13 +37,13 @@ impl Placed {
         }
     }
 
-    /// Returns the pods that have ports of their node.
+    /// Returns the pods that use host ports.
     pub fn with_host_ports(&self) -> Vec<Arc<Pod>> {
         self.with_host_ports.lock().values().cloned().collect()
     }
 
-    /// Follows the pods that a field selector chooses, and passes each change on. Returns only on an error that a retry
-    /// cannot fix.
+    /// Watches the pods that match the field selector `fields`, and calls `on_change` for each change. Returns only on
+    /// an unrecoverable error.
     pub async fn follow(&self, client: &Client, fields: String, pass_on: impl Fn(Change<Pod>)) -> Error {
         let selection = Selection { fields, ..Selection::all(Kind::Pod) };
         self.pods
@@ -69,14 +68,14 @@ impl Placed {
     }
 }
 
-/// Sends the changes of pods to one node.
+/// Sends pod changes to one node.
 #[derive(Clone)]
 pub struct ChangeSender {
     changes: mpsc::Sender<Change<Pod>>,
     missed: Arc<AtomicBool>,
 }
 
-/// Receives the changes of the pods of one node.
+/// Receives the pod changes of one node.
 pub struct ChangeReceiver {
     changes: mpsc::Receiver<Change<Pod>>,
     missed: Arc<AtomicBool>,
@@ -90,7 +89,7 @@ pub fn channel() -> (ChangeSender, ChangeReceiver) {
 }
 
 impl ChangeSender {
-    /// Sends a change.
+    /// Sends a change, or records an overflow if the queue is full.
     pub fn send(&self, change: Change<Pod>) {
         if self.changes.try_send(change).is_err() {
             self.missed.store(true, Ordering::Relaxed);
@@ -104,7 +103,7 @@ impl ChangeReceiver {
         self.changes.recv().await
     }
 
-    /// Whether a change did not fit into the queue since the last call.
+    /// Returns whether the queue has overflowed since the last call.
     pub fn missed_any(&self) -> bool {
         self.missed.swap(false, Ordering::Relaxed)
     }

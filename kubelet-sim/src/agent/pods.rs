@@ -1,4 +1,4 @@
-//! All pods of a node: runs a worker for each, and passes it the changes of its pod and its containers.
+//! Runs a worker for each pod of a node, and forwards pod and container changes to the workers.
 
 use std::collections::HashMap;
 use std::convert::Infallible;
@@ -18,12 +18,12 @@ use super::worker::{self, Inbox, Message, Tools};
 
 const RETRY: Duration = Duration::from_millis(50);
 
-/// All pods of one node.
+/// The pod workers of one node.
 pub struct Pods {
     node: String,
     tools: Tools,
     placed: Arc<Placed>,
-    /// By the pod's uid.
+    /// The workers, by pod UID.
     workers: HashMap<String, Worker>,
 }
 
@@ -39,21 +39,22 @@ impl Drop for Worker {
 }
 
 impl Pods {
-    /// Creates the pods of a node, without any.
+    /// Creates an empty set of workers for a node.
     pub fn new(node: &str, tools: Tools, placed: Arc<Placed>) -> Self {
         Self { node: node.to_owned(), tools, placed, workers: HashMap::new() }
     }
 
-    /// Follows the pods for ever.
+    /// Keeps the workers in sync with the pods forever.
     pub async fn run(&mut self, placed: &Placed, mut changes: ChangeReceiver) -> Infallible {
         placed.pods.wait_for(1).await;
         loop {
-            // Subscribe to the events before reading the state: a change in between is seen twice instead of never.
+            // Subscribe to events before reading the state, so a concurrent change is seen twice instead of being
+            // missed.
             let (events, state) = Box::pin(self.connect()).await;
             self.tools.line.open().await;
             self.adopt(&placed.pods.group(&self.node), state.containers).await;
             self.serve(events, &mut changes).await;
-            tracing::warn!(node = self.node, "reading the runtime's state again");
+            tracing::warn!(node = self.node, "resyncing with the runtime");
         }
     }
 
@@ -72,7 +73,7 @@ impl Pods {
         }
     }
 
-    /// Passes each pod its containers in the runtime, and removes the containers of pods that are gone.
+    /// Sends each worker the containers that the runtime has for its pod, and removes the containers of deleted pods.
     async fn adopt(&mut self, pods: &[Arc<Pod>], containers: Vec<cri::Container>) {
         let mut by_pod: HashMap<String, Vec<cri::Container>> = HashMap::new();
         for container in containers {
@@ -91,7 +92,7 @@ impl Pods {
         for (uid, zombies) in by_pod {
             tracing::info!(
                 pod = zombies.first().map_or("", |container| &container.pod_name),
-                "removing a pod that is gone"
+                "removing the containers of a deleted pod"
             );
             self.remove(&uid, zombies.first().map_or("", |container| &container.pod_ip)).await;
         }
@@ -103,7 +104,7 @@ impl Pods {
             return;
         }
         let mut runtime = self.tools.runtime.clone();
-        // In a box, as a node waits most of the time.
+        // Box these futures to keep the task small, because a node is idle most of the time.
         if let Err(error) = Box::pin(runtime.remove_pod(cri::RemovePodRequest { pod_uid: uid.to_owned() })).await {
             tracing::warn!(%error, "could not remove a pod");
         }
@@ -111,7 +112,8 @@ impl Pods {
         self.tools.addresses.lock().free(address);
     }
 
-    /// Passes events and changes to the workers, until the runtime's events end or a change is missed.
+    /// Forwards runtime events and pod changes to the workers until the event stream ends or the change queue
+    /// overflows.
     async fn serve(&mut self, mut events: tonic::Streaming<cri::Event>, changes: &mut ChangeReceiver) {
         let line = self.tools.line.clone();
         while !changes.missed_any() {
@@ -133,7 +135,7 @@ impl Pods {
         match (change.new, change.old) {
             (Some(pod), _) => self.notify(&pod.metadata.uid, Message::Pod(pod.clone()), Some(&pod)).await,
             (None, Some(gone)) => {
-                // Force-deleted, or already finished: remove whatever is left of it.
+                // The pod was force-deleted or has already finished. Remove whatever is left of it.
                 self.workers.remove(&gone.metadata.uid);
                 self.remove(&gone.metadata.uid, &gone.status.pod_ip).await;
             }
@@ -141,7 +143,7 @@ impl Pods {
         }
     }
 
-    /// Returns why this node does not take a pod.
+    /// Returns the reason why this node rejects a pod, if any.
     fn refusal(&self, pod: &Pod) -> Option<Refusal> {
         let is_here = |other: &Pod| other.spec.node_name == self.node && self.workers.contains_key(&other.metadata.uid);
         let others = if has_host_ports(pod) { self.placed.with_host_ports() } else { Vec::new() };

@@ -10,7 +10,7 @@ use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
 use super::hooks::{Target, within};
 use crate::lifecycle::{ProbeKind, Problem};
 
-/// The shortest period and timeout: a cluster may run faster than its clock.
+/// The minimum probe period and timeout. Scaled cluster time could otherwise make them too short.
 const SHORTEST: Duration = Duration::from_millis(100);
 
 /// The result of one attempt.
@@ -36,7 +36,8 @@ impl Counter {
         }
     }
 
-    /// Counts one result. Returns the verdict once a threshold is reached. Kubernetes: an error does not count.
+    /// Counts one result, and returns the verdict once a threshold is reached. As in Kubernetes, errors are not
+    /// counted.
     pub fn count(&mut self, found: &Found) -> Option<bool> {
         match found {
             Ok(()) => {
@@ -54,8 +55,8 @@ impl Counter {
     }
 }
 
-/// The moments at which a probe runs. Kubernetes: a ticker goes from start to start, and its first ticks are skipped until
-/// the initial delay is over. One tick that comes during a long attempt is kept, the others are lost.
+/// The schedule of a probe. As in Kubernetes, the period is measured from start to start, and ticks are skipped until
+/// the initial delay has passed. If several ticks occur during a slow attempt, only one is kept.
 struct Ticks {
     ticker: Interval,
     not_before: Instant,
@@ -74,8 +75,9 @@ impl Ticks {
     }
 }
 
-/// Probes a container, from `initialDelaySeconds` after its start on. Calls `report` with each result and the verdict, if
-/// there is one. Kubernetes: no container is probed again once it has failed for good, or has started.
+/// Probes a container, starting `initialDelaySeconds` after the container started. Calls `report` with each result and
+/// the verdict, if any. As in Kubernetes, a startup probe stops at its first verdict and a liveness probe stops when it
+/// fails.
 pub async fn run(
     kind: ProbeKind,
     probe: Probe,
@@ -87,7 +89,7 @@ pub async fn run(
     let running = Duration::try_from(squall_process::faults::now().duration_since(started_at)).unwrap_or_default();
     let delay = seconds(probe.initial_delay_seconds).saturating_sub(running);
     let mut ticks = Ticks::new(seconds(probe.period_seconds), delay);
-    // A real program is no faster in a cluster that is.
+    // A real program does not run faster when cluster time is scaled, so it gets the full timeout.
     let least =
         if target.is_real { Duration::from_secs(probe.timeout_seconds.unsigned_abs().into()) } else { SHORTEST };
     let (mut counter, limit) = (Counter::new(&probe), seconds(probe.timeout_seconds).max(least));

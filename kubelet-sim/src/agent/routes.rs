@@ -1,5 +1,4 @@
-//! The table of what leads to pods: the ports of services and of the node itself, and the names that the cluster's DNS knows.
-//! Pure.
+//! Computes the routing table (Service ports, node ports and host ports) and the cluster DNS records. Performs no I/O.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -14,19 +13,18 @@ use super::addresses::PodRange;
 
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
-/// A port of a service or of the node that leads to pods.
+/// A Service port or host port and the pods that it routes to.
 pub struct Route {
-    /// The object that asks for it.
+    /// The Service or pod that declares the port.
     pub object: ObjectId,
-    /// Where it leads.
+    /// The frontends and backends of the port.
     pub port: cri::ServicePort,
 }
 
 /// A node whose ports this process serves.
 pub struct ServedNode {
-    /// Its name.
     pub name: String,
-    /// Its addresses.
+    /// The address range of the node and its pods.
     pub range: PodRange,
 }
 
@@ -36,12 +34,12 @@ impl ServedNode {
     }
 }
 
-/// Whether ports of the node lead to a pod.
+/// Returns whether a pod uses host ports.
 pub fn has_host_ports(pod: &Pod) -> bool {
     pod.spec.containers.iter().flat_map(|container| &container.ports).any(|port| port.host_port != 0)
 }
 
-/// Returns the ports of its node that lead to a pod (Kubernetes: `hostPort`).
+/// Returns the routes for a pod's `hostPort`s.
 pub fn host_ports(pod: &Pod) -> Vec<Route> {
     let address = pod.status.pod_ip.as_str();
     if address.is_empty() || !is_pod_active(pod) {
@@ -64,7 +62,7 @@ pub fn host_ports(pod: &Pod) -> Vec<Route> {
     named.collect()
 }
 
-/// Returns the frontends and backends of each port of each service, as these nodes serve them.
+/// Returns the routes for every port of every Service, as served by `nodes`.
 pub fn of_services(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>], nodes: &[ServedNode]) -> Vec<Route> {
     let mut routes = Vec::new();
     let mut by_service: HashMap<(&str, &str), Vec<&Arc<EndpointSlice>>> = HashMap::new();
@@ -92,8 +90,8 @@ fn endpoint(address: &str, port: i32) -> cri::Endpoint {
     cri::Endpoint { address: address.to_owned(), port: u32::try_from(port).unwrap_or(0) }
 }
 
-/// Returns the addresses that lead to a port of a service, with the endpoints that may get their traffic. With the policy
-/// `Local`, these are the endpoints on the node at which it arrives.
+/// Returns the frontends of a Service port, grouped by the backends that may receive their traffic. With a `Local`
+/// traffic policy, the backends are the endpoints on the node that receives the traffic.
 fn paths(
     service: &Service,
     port: &ServicePort,
@@ -111,7 +109,8 @@ fn paths(
     if spec.internal_traffic_policy.as_deref() == Some("Local") {
         let mut here = here();
         if here.is_empty() && !everywhere.is_empty() {
-            // Every node serves this address. One without a pod has to refuse, or another would answer in its place.
+            // Every node serves this address. A node without a local pod must refuse the connection, or another node
+            // would respond instead.
             here.extend(nodes.first().map(|node| node.endpoint(0)));
         }
         paths.push((vec![cluster], here));
@@ -119,7 +118,7 @@ fn paths(
         shared.push(cluster);
     }
     if spec.external_traffic_policy == "Local" {
-        // As a load balancer does, this leaves out the nodes without a pod.
+        // Like a load balancer, skip the nodes that have no local pod.
         paths.push((external.collect(), here()));
         paths.extend(node_ports.map(|(node, frontend)| (vec![frontend], on(node))));
     } else {
@@ -130,13 +129,13 @@ fn paths(
     paths
 }
 
-/// Returns the ready endpoints, on one node or on all, or, if there are none, those that serve while they terminate
-/// (Kubernetes: `CategorizeEndpoints`).
+/// Returns the ready endpoints on `node`, or on all nodes. If none is ready, falls back to the endpoints that are
+/// terminating but still serving (Kubernetes: `CategorizeEndpoints`).
 fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>) -> Vec<cri::Endpoint> {
     let collect = |wanted: fn(&Endpoint) -> bool| {
         let mut found = Vec::new();
         for slice in slices {
-            // Kubernetes: kube-proxy goes by the name alone. The pods of a slice without this port do not have it.
+            // Like kube-proxy, match ports by name only. Skip slices that do not have the port.
             let mut ports = slice.ports.iter();
             let port = ports.find(|port| port.name.as_deref().unwrap_or_default() == port_name);
             let Some(port) = port.and_then(|port| port.port) else { continue };
@@ -155,7 +154,8 @@ fn backends(slices: &[&Arc<EndpointSlice>], port_name: &str, node: Option<&str>)
     ready
 }
 
-/// Returns the names of services and of the pods behind them (Kubernetes: the specification of DNS-based discovery).
+/// Returns the DNS records of Services and their pods, following the Kubernetes DNS-Based Service Discovery
+/// specification.
 pub fn names(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
     let of_service = |service: &Arc<Service>| format!("{}.{}", service.metadata.name, service.metadata.namespace);
     let with_address = services.iter().filter(|service| service.spec.cluster_ip != "None").map(|service| {
@@ -168,7 +168,7 @@ pub fn names(services: &[Arc<Service>], slices: &[Arc<EndpointSlice>]) -> Vec<cr
     with_address.chain(headless.flat_map(|service| behind(service, &of_service(service), slices))).collect()
 }
 
-/// Returns the names of a service without an address of its own: one for all its pods, and one for each.
+/// Returns the DNS records of a headless Service: one for the Service and one for each ready pod.
 fn behind(service: &Service, name: &str, slices: &[Arc<EndpointSlice>]) -> Vec<cri::HostName> {
     let is_of_service = |slice: &&Arc<EndpointSlice>| {
         slice.metadata.namespace == service.metadata.namespace
@@ -178,7 +178,7 @@ fn behind(service: &Service, name: &str, slices: &[Arc<EndpointSlice>]) -> Vec<c
     let ready: Vec<&Endpoint> = endpoints.filter(|endpoint| endpoint.conditions.ready.unwrap_or(true)).collect();
     let addresses = ready.iter().flat_map(|endpoint| endpoint.addresses.clone()).collect();
     let pods = ready.iter().filter_map(|endpoint| {
-        // The slices of this project name the pod alone, which is its host's name too.
+        // Squall's slices only carry the pod name, which is also the pod's host name.
         let host = endpoint.hostname.as_ref().or(endpoint.target_ref.as_ref().map(|pod| &pod.name))?;
         Some(cri::HostName {
             name: format!("{host}.{name}"),
@@ -268,7 +268,8 @@ mod tests {
         assert!(addresses(slice(&[("c", false, false)])).is_empty());
     }
 
-    /// Two nodes: `one` has a ready and a terminating pod, `two` only a terminating one.
+    /// Returns the backends for a frontend. Node `one` has a ready and a terminating pod; node `two` only has a
+    /// terminating pod.
     fn answered_by(spec: &str, port: i32, address: &str, served: &[&str]) -> Vec<String> {
         let mut service: Service = serde_json::from_str(spec).unwrap();
         service.metadata.name = "s".to_owned();
@@ -292,7 +293,7 @@ mod tests {
         let routes = of_services(&[Arc::new(service)], &[Arc::new(slice)], &nodes);
         let mut leading = routes.iter().filter(|route| route.port.frontends.contains(&endpoint(address, port)));
         let found = leading.next().map(|route| route.port.backends.clone()).unwrap_or_default();
-        assert!(leading.next().is_none(), "an address leads one way");
+        assert!(leading.next().is_none(), "a frontend has only one route");
         found.into_iter().map(|backend| format!("{}:{}", backend.address, backend.port)).collect()
     }
 
@@ -310,7 +311,7 @@ mod tests {
             ("Cluster", "Cluster", 30_080, three, &all[..], &["a:8080"][..]),
             ("Cluster", "Cluster", 80, "127.64.0.9", &["two"], &["a:8080"]),
             ("Cluster", "Local", 30_080, one, &all, &["a:8080"]),
-            // On a node whose pods all terminate, these still serve.
+            // If all pods of a node are terminating, they still receive traffic.
             ("Cluster", "Local", 30_080, two, &all, &["c:8080"]),
             ("Cluster", "Local", 30_080, three, &all, &[]),
             ("Cluster", "Local", 80, "127.64.0.9", &["three"], &["a:8080"]),
@@ -318,7 +319,7 @@ mod tests {
             ("Cluster", "Local", 80, "127.64.1.1", &all, &["a:8080", "c:8080"]),
             ("Local", "Cluster", 80, "127.64.0.9", &["one"], &["a:8080"]),
             ("Local", "Cluster", 80, "127.64.0.9", &["two"], &["c:8080"]),
-            // Nobody listens at port 0: the connection is refused.
+            // Nothing listens on port 0, so the connection is refused.
             ("Local", "Cluster", 80, "127.64.0.9", &["three"], &["127.64.66.1:0"]),
             ("Local", "Cluster", 30_080, three, &["three"], &["a:8080"]),
         ] {
@@ -344,7 +345,7 @@ mod tests {
             service("db", r#"{"clusterIP": "127.64.0.9", "externalName": "was.example.com"}"#),
             service("peers", r#"{"clusterIP": "None"}"#),
             service("mail", r#"{"type": "ExternalName", "externalName": "mail.example.com"}"#),
-            service("nobody", r#"{"clusterIP": "None"}"#),
+            service("empty", r#"{"clusterIP": "None"}"#),
         ];
         let found = names(&services, &[Arc::new(slice)]);
         let found: Vec<String> =
@@ -354,7 +355,7 @@ mod tests {
             "mail.shop mail.example.com",
             "peers.shop 127.64.64.2",
             "db-0.peers.shop 127.64.64.2",
-            "nobody.shop ",
+            "empty.shop ",
         ];
         assert_eq!(found, expected);
     }

@@ -1,4 +1,4 @@
-//! The way to the runtime: a Unix socket, or a call in the same process.
+//! The runtime client, which uses either a Unix socket or an in-process call.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -17,13 +17,13 @@ use tower::{BoxError, Service};
 /// A client of the runtime. Connects when first used, and again when the connection breaks.
 pub type Runtime = RuntimeClient<Way>;
 
-/// The answer of a runtime.
+/// The pending response to a runtime request.
 pub type Answer = BoxFuture<'static, Result<Response<Body>, BoxError>>;
 
-/// The way to a runtime.
+/// The transport to a runtime.
 #[derive(Clone)]
 pub enum Way {
-    /// Its socket.
+    /// A channel over the runtime's Unix socket.
     Socket(Channel),
     /// A function in this process.
     Here(Arc<dyn Fn(Request<Body>) -> Answer + Send + Sync>),
@@ -49,7 +49,7 @@ impl Service<Request<Body>> for Way {
     }
 }
 
-/// Creates a client of the runtime behind this socket.
+/// Creates a client for the runtime that listens on `socket`.
 pub fn connect(socket: &Path) -> Runtime {
     let socket = socket.to_owned();
     // The address is never resolved: the connector opens the socket instead.

@@ -1,4 +1,4 @@
-//! The kubelet's server, which answers apiservers at its node's address.
+//! The kubelet server, which handles requests from API servers at the node's address.
 
 use std::future::ready;
 use std::net::SocketAddr;
@@ -25,19 +25,19 @@ use super::forward;
 use super::placed::Placed;
 use super::worker::Tools;
 
-/// The port of kubelets in Kubernetes.
+/// The standard kubelet port.
 pub const PORT: u16 = 10_250;
 
 struct KubeletService {
     tools: Tools,
     placed: Arc<Placed>,
-    /// Its sender lives as long as the kubelet.
+    /// Closes when the kubelet stops.
     kubelet: watch::Receiver<()>,
 }
 
 impl KubeletService {
-    /// Ties an answer to the kubelet: it ends with the kubelet, though its connection may live on, and stands still while
-    /// the node is cut off.
+    /// Ties a response stream to the kubelet. The stream ends when the kubelet stops, even if the connection stays
+    /// open, and stalls while the node is partitioned.
     fn tied<T: Send + 'static>(&self, answer: impl Stream<Item = T> + Send + 'static) -> BoxStream<'static, T> {
         let (mut kubelet, line) = (self.kubelet.clone(), self.tools.line.clone());
         let ended = async move { while kubelet.changed().await.is_ok() {} };
@@ -99,16 +99,16 @@ impl Kubelet for KubeletService {
     async fn exec(&self, request: Request<Streaming<proto::ExecInput>>) -> Result<Response<Self::ExecStream>, Status> {
         let mut input = request.into_inner();
         let Some(Input::Request(request)) = input.message().await?.and_then(|first| first.input) else {
-            return Err(Status::invalid_argument("the first message must say what to run"));
+            return Err(Status::invalid_argument("the first message must specify the command"));
         };
         let mut runtime = self.tools.runtime.clone();
         let state = runtime.state(cri::StateRequest {}).await?.into_inner();
         let running = chosen(&state.containers, &Wanted::of_command(&request)).ok().filter(|c| c.exit.is_none());
-        // Kubernetes: those are the words of a kubelet.
+        // This is the message of the Kubernetes kubelet.
         let missing = || Status::failed_precondition(format!("container not found ({:?})", request.container));
         let id = running.ok_or_else(missing)?.id.clone();
         if let Some(pod) = self.placed.pods.get(&request.pod_namespace, &request.pod_name) {
-            // Somebody may look at it now.
+            // The command may read the service account token.
             self.tools.volumes.set_up_account(&self.tools.client, &pod).await;
         }
         let command = cri::ExecRequest { id, command: request.command, stdin: request.stdin, tty: request.tty };
@@ -126,7 +126,7 @@ impl Kubelet for KubeletService {
     ) -> Result<Response<Self::ForwardStream>, Status> {
         let mut input = request.into_inner();
         let Some(Forwarded::Port(port)) = input.message().await?.and_then(|first| first.input) else {
-            return Err(Status::invalid_argument("the first message must name a port"));
+            return Err(Status::invalid_argument("the first message must specify a port"));
         };
         let state = self.tools.runtime.clone().state(cri::StateRequest {}).await?.into_inner();
         let (address, stream) = forward::connect(&state.containers, &port).await?;
@@ -148,12 +148,12 @@ fn typed(input: proto::ExecInput) -> Option<RuntimeInput> {
     }
 }
 
-/// A container that a request names.
+/// The container that a request refers to.
 struct Wanted<'a> {
     namespace: &'a str,
     pod: &'a str,
     name: &'a str,
-    /// Whether its attempt before the last one is meant.
+    /// Whether the request refers to the previous attempt instead of the latest one.
     previous: bool,
 }
 

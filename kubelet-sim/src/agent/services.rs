@@ -1,4 +1,4 @@
-//! Keeps the runtime's service table up to date: which addresses lead to which pods.
+//! Keeps the runtime's Service routing table up to date.
 
 use std::collections::HashSet;
 use std::convert::Infallible;
@@ -20,23 +20,23 @@ use super::routes::{self, Route, ServedNode};
 use super::runtime_client::Runtime;
 
 const RETRY: Duration = Duration::from_millis(100);
-/// The rest between two tables, in times of what the first one took.
+/// The pause between two table updates, as a multiple of the time that the last update took.
 const REST: u32 = 4;
 const LONGEST_REST: Duration = Duration::from_secs(1);
 /// The table is sent again after this time, in case the runtime has restarted.
 const REPEAT: Duration = Duration::from_secs(2);
 
-/// How late kube-proxy may be, in the cluster's time (its `minSyncPeriod`).
+/// The maximum lag of kube-proxy (its `minSyncPeriod`), in seconds of cluster time.
 const LATE: i64 = 1;
 
-/// Returns how long a node waits until it takes an endpoint away.
+/// Returns how long a node waits before it removes an endpoint.
 pub fn delay(flags: &KubeletFlags, timing: Timing) -> Duration {
     if flags.late_services { timing.seconds(LATE) } else { Duration::ZERO }
 }
 
-/// Watches services and endpoints, and acts on changes: after `delay` if an endpoint goes, else at once. kube-proxy may be as
-/// quick or as late, and both are worst for a rollout. `nodes` returns the nodes that run in this process. Returns only on an
-/// error that a retry cannot fix.
+/// Watches Services and endpoints, and updates the routing table. Removals are applied after `delay` and other changes
+/// immediately; kube-proxy can behave this way, and it is the worst case for a rollout. `nodes` returns the nodes that
+/// run in this process. Returns only on an unrecoverable error.
 pub async fn follow(
     nodes: &(dyn Fn() -> Vec<ServedNode> + Sync),
     client: &Client,
@@ -56,7 +56,7 @@ pub async fn follow(
     }
 }
 
-/// Whether a table lacks an endpoint that the one before it has.
+/// Returns whether `before` has an endpoint that `after` lacks.
 fn loses_endpoints(before: &[Route], after: &[Route]) -> bool {
     fn endpoints(routes: &[Route]) -> impl Iterator<Item = (&str, &str, u32)> {
         routes.iter().flat_map(|Route { port, .. }| {
@@ -67,19 +67,19 @@ fn loses_endpoints(before: &[Route], after: &[Route]) -> bool {
     endpoints(before).any(|endpoint| !kept.contains(&endpoint))
 }
 
-/// The objects that the table is made of.
+/// The inputs of the routing table.
 struct Known<'a> {
     services: &'a Cache<Service>,
     slices: &'a Cache<EndpointSlice>,
     placed: &'a Placed,
     nodes: &'a (dyn Fn() -> Vec<ServedNode> + Sync),
     recorder: &'a Recorder,
-    /// Between the end of an endpoint and the table without it.
+    /// The delay before a removed endpoint is dropped from the table.
     delay: Duration,
 }
 
 impl Known<'_> {
-    /// Keeps the runtime's table like the objects.
+    /// Keeps the runtime's table in sync with the cached objects.
     async fn sync(&self, runtime: &Runtime) -> Infallible {
         self.services.wait_for(1).await;
         self.slices.wait_for(1).await;
@@ -100,7 +100,7 @@ impl Known<'_> {
                         .filter(|unbound| !reported.contains(*unbound))
                         .for_each(|new| self.report(&routes, new));
                     (reported, sent) = (unbound, routes);
-                    // With many nodes, the table is long. Kubernetes: kube-proxy rests for a second.
+                    // Throttle updates, because the table is large with many nodes. kube-proxy waits for one second.
                     tokio::time::sleep(start.elapsed().saturating_mul(REST).min(LONGEST_REST)).await;
                     // Send the table again after a change or a timeout.
                     tokio::time::timeout(REPEAT, self.placed.changed.notified()).await.ok();
@@ -119,11 +119,11 @@ impl Known<'_> {
         routes
     }
 
-    /// Records that an address is not served as asked.
+    /// Records a warning that a port could not be bound as requested.
     fn report(&self, routes: &[Route], cri::Unbound { name, reason }: &cri::Unbound) {
-        tracing::warn!(name, reason, "an address is not served as asked");
+        tracing::warn!(name, reason, "could not bind an address as requested");
         let Some(route) = routes.iter().find(|route| route.port.name == *name) else { return };
-        // Every node serves every service: one of them speaks for all.
+        // Every node serves every Service, so only the node of the first backend records the event.
         let is_here = |first: &cri::Endpoint| (self.nodes)().iter().any(|node| node.range.contains(&first.address));
         if route.port.backends.first().is_some_and(is_here) {
             self.recorder.record(Happening {

@@ -1,4 +1,4 @@
-//! The actions for a container that take a while: each runs in its own task and sends its result to the worker.
+//! Long-running container actions. Each action runs in its own task and sends its result to the pod worker.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,22 +19,22 @@ use crate::environment::{self, Downward};
 use crate::lifecycle::{Ending, Problem, Stage, StartProblem};
 use crate::service_links;
 
-/// One container of a pod, with everything needed to act for it.
+/// One container of a pod, with everything needed to act on it.
 pub struct ContainerTask {
     pub tools: Tools,
     pub inbox: Inbox,
-    /// Its index among the pod's containers.
+    /// The index of the container among all containers of the pod.
     pub index: usize,
     pub container: Container,
-    /// The object that its events refer to.
+    /// The object that the container's events refer to.
     pub object: ObjectId,
     pub pod_ip: String,
-    /// Whether its image is a real program.
+    /// Whether the container runs a real program.
     pub is_real: bool,
 }
 
 impl ContainerTask {
-    /// Gets the image.
+    /// Pulls the image, as far as the pull policy requires.
     pub fn pull(self) {
         let puller = Puller {
             runtime: self.tools.runtime.clone(),
@@ -95,7 +95,7 @@ impl ContainerTask {
         });
     }
 
-    /// Fills in the variables of the container, and its command with their values.
+    /// Sets up the container's volumes and environment variables, and expands the variables in its command.
     async fn with_environment(
         &self,
         request: cri::StartContainerRequest,
@@ -106,7 +106,7 @@ impl ContainerTask {
         let volumes = self.tools.volumes.set_up(client, pod, at).await.map_err(StartProblem::Volume)?;
         config::check(client, pod, container).await?;
         let mut contents = config::contents(client, &pod.metadata.namespace, container).await?;
-        // Kubernetes: a kubelet that has not seen the services yet starts nothing.
+        // As in Kubernetes, no container starts until the Service cache has synced.
         self.tools.services.wait_for(1).await;
         contents.service_links = service_links::variables(&self.tools.services.all(), pod);
         let downward = Downward { pod_ip: &self.pod_ip, host_ip: &self.tools.host_ip, node: node::capacity() };
@@ -126,7 +126,7 @@ impl ContainerTask {
     async fn run(&self, request: cri::StartContainerRequest) -> Result<cri::Container, String> {
         let reply = self.tools.runtime.clone().start_container(request).await;
         let reply = reply.map_err(|status| status.message().to_owned())?.into_inner();
-        // Once, however often it restarts. A real program may have lost its room since.
+        // Warn only on the first attempt, except for a real program, which may have lost its sandbox since then.
         let is_news = self.is_real || reply.container.as_ref().is_some_and(|container| container.attempt == 0);
         for warning in reply.warnings.iter().filter(|_| is_news) {
             self.record(EventType::Warning, "NotAsInKubernetes", warning.clone());
@@ -134,7 +134,7 @@ impl ContainerTask {
         reply.container.ok_or_else(|| "the runtime returned no container".to_owned())
     }
 
-    /// Takes the end of a container to its next stage.
+    /// Performs the current stage of a container's termination.
     pub fn end(self, id: String, ending: Ending) {
         let inbox = self.inbox.clone();
         match ending.stage {
@@ -156,7 +156,7 @@ impl ContainerTask {
             Err(_) => {
                 if self.is_real && self.tools.timing.seconds(1) < Duration::from_secs(1) {
                     let text = format!(
-                        "The preStop hook runs in real time, and its grace period lasted {:.1?}; --timing k8s gives it all of it",
+                        "The preStop hook runs in real time, but its grace period was scaled to {:.1?}; use --timing k8s for the full grace period",
                         ending.grace
                     );
                     self.record(EventType::Warning, "NotAsInKubernetes", text);
@@ -168,7 +168,7 @@ impl ContainerTask {
         self.record(EventType::Warning, "FailedPreStopHook", "PreStopHook failed".to_owned());
     }
 
-    /// Describes the failure of a hook in Kubernetes' words.
+    /// Formats a hook failure as Kubernetes does.
     fn failure(&self, hook: &LifecycleHandler, problem: Problem) -> String {
         let (Problem::Failed(problem) | Problem::Error(problem)) = problem;
         let kind = match (&hook.exec, &hook.http_get) {
@@ -181,14 +181,14 @@ impl ContainerTask {
         format!("{kind} for Container {container:?} in Pod \"{name}_{namespace}({uid})\" failed - error: {problem}")
     }
 
-    /// Tells a container to end.
+    /// Asks the runtime to stop a container.
     async fn stop(&self, id: String, ending: Ending) {
         let allowance = ending.allowance(&self.tools.timing, squall_process::faults::now());
         let grace_period_millis = i64::try_from(allowance.as_millis()).unwrap_or(i64::MAX);
         if let Err(error) =
             self.tools.runtime.clone().stop_container(cri::StopContainerRequest { id, grace_period_millis }).await
         {
-            // The runtime is gone, and so are its containers. Its state is read again when it is back.
+            // The runtime is gone, and so are its containers. The kubelet resyncs when the runtime is back.
             tracing::warn!(%error, "could not stop a container");
         }
     }
@@ -215,21 +215,21 @@ impl ContainerTask {
     }
 }
 
-/// Brings the volumes of a running pod up to date.
+/// Refreshes the volumes of a running pod.
 pub fn refresh(inbox: &Inbox, tools: Tools, pod: Arc<Pod>, pod_ip: String) {
     spawn(inbox, async move {
         let at = Place { pod_ip: &pod_ip, host_ip: &tools.host_ip };
         if let Err(message) = tools.volumes.set_up(&tools.client, &pod, at).await {
-            // The files stay as they are.
+            // The existing files are left unchanged.
             let (object, event_type, reason) = (ObjectId::of(pod.as_ref()), EventType::Warning, "FailedMount");
             tools.recorder.record(Happening { object, event_type, reason, message });
         }
     });
 }
 
-/// Does some work in a task of its own, which ends with the worker: a kubelet that is gone does nothing more.
+/// Runs `work` in a task that is cancelled when the worker stops, so a stopped kubelet has no further effects.
 fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
-    // In a box: the task would have room for it twice.
+    // Box the future, or the task would reserve space for it twice.
     let (inbox, work) = (inbox.clone(), Box::pin(work));
     tokio::spawn(async move {
         tokio::select! {
@@ -239,7 +239,7 @@ fn spawn(inbox: &Inbox, work: impl Future<Output = ()> + Send + 'static) {
     });
 }
 
-/// Converts nanoseconds since 1970 to a timestamp.
+/// Converts nanoseconds since the Unix epoch to a timestamp.
 pub fn moment(nanos: i64) -> Timestamp {
     Timestamp::from_nanosecond(nanos.into()).unwrap_or_default()
 }

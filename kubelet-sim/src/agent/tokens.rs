@@ -1,4 +1,4 @@
-//! Tokens of the service accounts of pods. Each is bound to its pod, and renewed before it expires.
+//! Service account tokens for pods. Each token is bound to its pod and is renewed before it expires.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -15,15 +15,15 @@ use tokio::time::Instant;
 
 use crate::volumes::sources::Wanted;
 
-/// The longest time until a token is renewed (Kubernetes: a day, or four fifths of its life).
+/// The maximum time until a token is renewed. Kubernetes renews after a day, or after 80% of the token's lifetime.
 const DAY: u64 = 86_400;
-/// How long an apiserver may take to issue one.
+/// The timeout of a token request.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 /// The tokens of a node's pods.
 #[derive(Default)]
 pub struct Tokens {
-    /// By the uid of the pod.
+    /// The cached tokens, by pod UID and token spec.
     issued: Mutex<HashMap<(String, Wanted), Issued>>,
 }
 
@@ -33,7 +33,7 @@ struct Issued {
 }
 
 impl Tokens {
-    /// Returns a token of a pod.
+    /// Returns a cached token for a pod, or requests a new one.
     pub async fn get(&self, client: &Client, pod: &Pod, wanted: &Wanted) -> Result<String, String> {
         let key = (pod.metadata.uid.clone(), wanted.clone());
         let known = self.issued.lock().get(&key).filter(|known| Instant::now() < known.renewed_at).map(Issued::text);

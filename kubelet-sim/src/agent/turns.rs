@@ -1,6 +1,6 @@
-//! Turns to write the status of a pod. With thousands of pods in one process, their reports would wait side by side, each with
-//! copies of its pod. A pod that waits for its turn goes on meanwhile, and reports its latest status, as with Kubernetes'
-//! status manager.
+//! Limits the number of concurrent pod status updates. Without a limit, thousands of pods in one process could have
+//! updates in flight, each holding copies of its pod. A worker keeps running while it waits for a permit and then
+//! reports its latest status, like the Kubernetes status manager.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -10,17 +10,18 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use crate::line::Line;
 
-/// The number of reports that a process has under way: more than one node has pods, and enough to fill its requests.
+/// Maximum number of status updates in flight per process. This exceeds the pod capacity of one node, and is enough to
+/// fill the batched requests.
 const REPORTS: usize = 256;
 
-/// The turns of a process. Clones share them.
+/// The status update permits of a process. Clones share the same permits.
 #[derive(Clone)]
 pub struct Turns(Arc<Semaphore>);
 
-/// A turn. It ends when this is dropped.
+/// A permit for one status update. Dropping it releases the permit.
 pub type Turn = OwnedSemaphorePermit;
 
-/// The place of one pod in the queue.
+/// One pod's position in the queue for a permit.
 #[derive(Default)]
 pub struct Ticket(Option<Pin<Box<dyn Future<Output = Option<Turn>> + Send + Sync>>>);
 
@@ -31,7 +32,7 @@ impl Default for Turns {
 }
 
 impl Ticket {
-    /// Returns a turn if one is free, and else joins the queue.
+    /// Returns a permit if one is available, and otherwise joins the queue.
     pub fn ask(&mut self, turns: &Turns) -> Option<Turn> {
         let wait = || turns.0.clone().acquire_owned().map(Result::ok);
         let turn = self.0.get_or_insert_with(|| Box::pin(wait())).now_or_never()?;
@@ -39,7 +40,8 @@ impl Ticket {
         turn
     }
 
-    /// Waits for the turn that was asked for; for ever, if none was. The place is kept if this is dropped.
+    /// Waits for the requested permit, or forever if none was requested. Cancelling the future keeps the position in
+    /// the queue.
     pub async fn called(&mut self) -> Option<Turn> {
         let Some(waiting) = &mut self.0 else { return std::future::pending().await };
         let turn = waiting.await;
@@ -48,7 +50,8 @@ impl Ticket {
     }
 }
 
-/// Does the work of a turn. A node that is cut off gives its turn back: it keeps none from the others.
+/// Runs `work` while holding a permit. A partitioned node releases its permit early, so that it does not block other
+/// nodes.
 pub async fn during<T>(turn: Turn, line: &Line, work: impl Future<Output = T>) -> T {
     let mut work = Box::pin(work);
     tokio::select! {
@@ -72,9 +75,9 @@ mod tests {
         assert!(second.ask(&turns).is_none() && third.ask(&turns).is_none());
         line.cut();
         assert!(report.as_mut().now_or_never().is_none());
-        assert!(third.ask(&turns).is_none(), "the second one came first");
+        assert!(third.ask(&turns).is_none(), "the second ticket is ahead in the queue");
         drop(second.called().now_or_never().unwrap().unwrap());
         assert!(third.called().now_or_never().unwrap().is_some());
-        assert!(first.called().now_or_never().is_none(), "it has not asked again");
+        assert!(first.called().now_or_never().is_none(), "the first ticket has not requested another permit");
     }
 }

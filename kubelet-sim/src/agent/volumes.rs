@@ -1,4 +1,4 @@
-//! The volumes of a node's pods: reads what they are made of, and has their files written. `crate::volumes` decides which.
+//! Sets up pod volumes: reads their source objects and writes their files. `crate::volumes` computes the files.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -24,19 +24,19 @@ use crate::volumes::places::{Places, of_account};
 use crate::volumes::sources::{Claim, Objects, Read, Wanted, attached, mounted, sources};
 use crate::volumes::writer;
 
-/// How long the token is valid that a container has without asking for it (Kubernetes: a year, for old clients).
+/// The lifetime of the automatically mounted service account token. Kubernetes extends it to a year for old clients.
 const YEAR: i64 = 31_536_000;
 
 /// The volumes of the pods of one node.
 pub struct Volumes {
     places: Places,
     node: String,
-    /// The certificate of the cluster's CA.
+    /// The path of the cluster's CA certificate.
     ca: PathBuf,
     tokens: Tokens,
-    /// Held while files are written: a volume has one writer.
+    /// Held while files are written, so a volume has only one writer.
     writing: Arc<Mutex<()>>,
-    /// The volumes that had to be attached to the node.
+    /// The volumes that must be attached to the node.
     pub attached: Attached,
 }
 
@@ -48,7 +48,7 @@ pub struct Place<'a> {
 }
 
 impl Volumes {
-    /// Creates the volumes of a node, whose cluster has this CA.
+    /// Creates the volume manager of a node. `ca` is the path of the cluster's CA certificate.
     pub fn new(node: &str, ca: PathBuf) -> Self {
         let places = Places::of_cluster();
         Self {
@@ -61,7 +61,7 @@ impl Volumes {
         }
     }
 
-    /// Sets up the volumes of a pod, or brings them up to date. Returns them by their names.
+    /// Sets up or refreshes the volumes of a pod, and returns them by name.
     pub async fn set_up(&self, client: &Client, pod: &Pod, at: Place<'_>) -> Result<BTreeMap<String, Ready>, String> {
         if mounted(pod).next().is_none() {
             return Ok(BTreeMap::new());
@@ -80,7 +80,7 @@ impl Volumes {
         Ok(volumes)
     }
 
-    /// Writes what the runtime has to know of the files of a container.
+    /// Writes the bundle that describes a container's mounts to the runtime.
     pub async fn furnish(
         &self,
         pod: &Pod,
@@ -103,7 +103,8 @@ impl Volumes {
         written.await.map_err(|error| StartProblem::Runtime(format!("writing the files of the container: {error}")))
     }
 
-    /// Gives a pod the token of its service account, unless it has it. A pod runs without it if nobody issues one.
+    /// Writes the service account token of a pod, unless it exists. If no token can be issued, the pod runs without
+    /// one.
     pub async fn set_up_account(&self, client: &Client, pod: &Pod) {
         let folder = self.places.path(&of_account(&pod.metadata.uid));
         if pod.spec.automount_service_account_token == Some(false) || folder.exists() {
@@ -111,7 +112,7 @@ impl Volumes {
         }
         let wanted = Wanted { audience: String::new(), seconds: YEAR };
         let token = self.tokens.get(client, pod, &wanted).await;
-        let token = token.inspect_err(|problem| tracing::debug!(pod = pod.metadata.name, problem, "no token")).ok();
+        let token = token.inspect_err(|problem| tracing::debug!(pod = pod.metadata.name, problem, "could not get a token")).ok();
         let (ca, now) = (std::fs::read(&self.ca).ok(), squall_process::faults::now());
         let namespace = pod.metadata.namespace.clone().into_bytes();
         let files = [("token", token.map(String::into_bytes)), ("ca.crt", ca), ("namespace", Some(namespace))];
@@ -124,7 +125,7 @@ impl Volumes {
         }
     }
 
-    /// Removes everything of a pod that ends with it.
+    /// Removes the tokens, attachments and files of a pod.
     pub async fn remove(&self, uid: &str) {
         self.tokens.forget(uid);
         self.attached.leave(uid);
@@ -136,7 +137,7 @@ impl Volumes {
         }
     }
 
-    /// Does something with files where it keeps nobody waiting.
+    /// Runs a file operation on a blocking thread, while holding the write lock.
     async fn write(&self, work: impl FnOnce() -> io::Result<()> + Send + 'static) -> io::Result<()> {
         let writing = self.writing.clone();
         let done = tokio::task::spawn_blocking(move || {
@@ -182,7 +183,7 @@ fn read<T>(answer: Result<T, Error>) -> Read<T> {
     }
 }
 
-/// Returns a claim. `is_used`: the pod runs, and has what had to be attached.
+/// Reads a claim. `is_used` means that the pod is running, so its volumes are already attached.
 async fn claim(client: &Client, namespace: &str, name: &str, is_used: bool) -> Read<Claim> {
     let Some(claim) = kept(client, "PersistentVolumeClaim", namespace, name).await? else { return Ok(None) };
     let text = |path: &str| claim.at(path).and_then(|value| value.as_str()).unwrap_or_default();
@@ -197,11 +198,11 @@ async fn claim(client: &Client, namespace: &str, name: &str, is_used: bool) -> R
 }
 
 async fn kept(client: &Client, kind: &str, namespace: &str, name: &str) -> Read<KeptObject> {
-    let kind = Kind::of_manifest("v1", kind).ok_or_else(|| format!("there is no kind {kind}"))?;
+    let kind = Kind::of_manifest("v1", kind).ok_or_else(|| format!("unknown kind {kind}"))?;
     let found = client.get(&ResourceRef::object(kind, namespace, name), "").await;
     let Some(found) = read(found)? else { return Ok(None) };
     match Object::from_any(&found).map_err(|error| error.to_string())? {
-        Object::Kept(kept) => Ok(Some(*kept)),
+        Object::Kept(object) => Ok(Some(*object)),
         _ => Ok(None),
     }
 }

@@ -1,4 +1,4 @@
-//! The worker of one pod: decides, acts, and reports the status.
+//! The worker of one pod: plans the next actions, performs them, and reports the pod status.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -36,8 +36,8 @@ use crate::volumes::sources::changes;
 const QUEUE: usize = 256;
 /// Delay before a failed report is retried.
 const RETRY: Duration = Duration::from_millis(50);
-/// The least and the most time between two looks at what volumes are made of, in seconds (Kubernetes: `syncFrequency`, and
-/// up to half of it).
+/// The minimum and maximum interval between volume refreshes, in seconds (Kubernetes: `syncFrequency` plus up to 50%
+/// jitter).
 const REFRESH: (i64, i64) = (60, 90);
 
 /// The clients and settings that all workers share.
@@ -55,30 +55,30 @@ pub struct Tools {
     pub volumes: Arc<Volumes>,
 }
 
-/// The way to a worker. A channel has room for many messages from the beginning, so each is in a box.
+/// The sender of a worker's queue. Messages are boxed because a channel preallocates space for many of them.
 pub type Inbox = mpsc::Sender<Box<Message>>;
 
 /// A message to a worker. Containers are identified by their index among all containers of the pod.
 pub enum Message {
     /// The pod has changed.
     Pod(Arc<Pod>),
-    /// The runtime holds exactly these containers of the pod.
+    /// The complete list of the pod's containers in the runtime.
     Containers(Vec<cri::Container>),
-    /// A container has started or ended.
+    /// A container has started or exited.
     Container(cri::Container),
     /// An image is present, or could not be obtained.
     Pulled(usize, Result<String, PullFailure>),
-    /// A start has succeeded or failed.
+    /// Starting a container has succeeded or failed.
     Started(usize, Result<cri::Container, StartProblem>),
     /// The postStart hook of the container with this id has succeeded or failed.
     PostStarted(usize, String, Result<(), String>),
-    /// The preStop hook of the container with this id is over.
+    /// The preStop hook of the container with this ID has finished.
     PreStopped(usize, String),
     /// A probe has a result.
     Probed(ProbeReport),
 }
 
-/// Starts the worker of a pod, which never runs if it is refused.
+/// Starts the worker of a pod. If `rejection` is set, the worker reports it and the pod never runs.
 pub fn start(tools: Tools, pod: Arc<Pod>, refusal: Option<Refusal>) -> (Inbox, JoinHandle<()>) {
     let (sender, receiver) = mpsc::channel(QUEUE);
     let pod = with_ephemeral(pod);
@@ -94,7 +94,7 @@ pub fn start(tools: Tools, pod: Arc<Pod>, refusal: Option<Refusal>) -> (Inbox, J
     (sender, task)
 }
 
-/// Waits until a moment; for ever, if there is none.
+/// Waits until `deadline`, or forever if it is `None`.
 async fn until(moment: Option<tokio::time::Instant>) {
     match moment {
         Some(at) => tokio::time::sleep_until(at).await,
@@ -102,7 +102,7 @@ async fn until(moment: Option<tokio::time::Instant>) {
     }
 }
 
-/// Returns when to bring the volumes of a pod up to date.
+/// Returns the time of the next volume refresh, or `None` if the pod's volumes cannot change.
 fn next_refresh(timing: &Timing, pod: &Pod) -> Option<tokio::time::Instant> {
     let wait = timing.seconds(fastrand::i64(REFRESH.0..=REFRESH.1));
     changes(pod).then(|| later(tokio::time::Instant::now(), wait))
@@ -118,7 +118,7 @@ struct Probing {
 struct Worker {
     tools: Tools,
     pod: Arc<Pod>,
-    /// Why the node does not take the pod, until that is reported.
+    /// The reason why the node rejects the pod. Cleared once it is reported.
     refusal: Option<Refusal>,
     views: Views,
     probing: Vec<Probing>,
@@ -127,7 +127,7 @@ struct Worker {
     /// The events recorded since the status was last written.
     recorded: Vec<PodEvent>,
     ticket: Ticket,
-    /// When the volumes are brought up to date; `None` if what is in them cannot change.
+    /// The time of the next volume refresh, or `None` if the pod's volumes cannot change.
     refreshed_at: Option<tokio::time::Instant>,
     finished: bool,
 }
@@ -159,7 +159,7 @@ impl Worker {
                 self.take(*message);
             }
             if known && !self.finished {
-                // In a box: most of the time, most workers wait, and should be small.
+                // Box the future to keep the task small, because most workers are idle most of the time.
                 wake = Box::pin(self.look(turn)).await;
             }
         }
@@ -180,7 +180,8 @@ impl Worker {
             Message::Started(index, Err(problem)) => {
                 tracing::warn!(pod = self.pod.metadata.name, ?problem, "could not start a container");
                 let event = self.views.start_failed(index, problem, &timing, now);
-                // Kubernetes: what was given up since the pod is to end is no failure.
+                // As in Kubernetes, a start that was abandoned because the pod is terminating is not reported as a
+                // failure.
                 if self.pod.metadata.deletion_timestamp.is_none() {
                     self.record(event);
                 }
@@ -202,14 +203,14 @@ impl Worker {
         }
     }
 
-    /// Takes over a newer version of the pod. The watch may still show one that is older than our last write.
+    /// Accepts a pod from the watch, unless it is older than the worker's last write.
     fn changed(&mut self, pod: Arc<Pod>) {
         let version = |pod: &Pod| parse_resource_version(&pod.metadata.resource_version).unwrap_or(0);
         if version(&pod) >= version(&self.pod) {
             let (new, old) = (&pod.metadata, &self.pod.metadata);
             let is_changed = (&new.labels, &new.annotations) != (&old.labels, &old.annotations);
             if self.refreshed_at.is_some() && is_changed {
-                // Kubernetes: a change of the pod brings all of its volumes up to date.
+                // As in Kubernetes, a change to the pod refreshes all of its volumes.
                 self.refreshed_at = Some(tokio::time::Instant::now());
             }
             self.adopt(pod);
@@ -217,7 +218,7 @@ impl Worker {
         }
     }
 
-    /// Goes on with another version of the pod, which may have more containers.
+    /// Switches to another version of the pod, which may have more containers.
     fn adopt(&mut self, pod: Arc<Pod>) {
         let pod = with_ephemeral(pod);
         self.views.pod_changed(&self.pod, &pod);
@@ -225,7 +226,7 @@ impl Worker {
         self.pod = pod;
     }
 
-    /// Brings the volumes up to date.
+    /// Starts a volume refresh and schedules the next one.
     fn refresh(&mut self) {
         self.refreshed_at = next_refresh(&self.tools.timing, &self.pod);
         if self.views.all().iter().any(ContainerView::is_running) {
@@ -234,7 +235,7 @@ impl Worker {
         }
     }
 
-    /// A container of the pod's spec.
+    /// Returns the spec of the container at `index`.
     fn container(&self, index: usize) -> Option<&Container> {
         all_containers(&self.pod).nth(index).map(|(_, container)| container)
     }
@@ -250,7 +251,7 @@ impl Worker {
         }
     }
 
-    /// Runs the probes that a container needs now, and no others.
+    /// Starts the probes that a container currently needs, and stops the others.
     fn probe(&mut self, index: usize) {
         let wanted = self.views.probes(&self.pod, index);
         let current = self.views.all()[index].current.as_ref();
@@ -294,7 +295,7 @@ impl Worker {
         self.tools.recorder.record(Happening { object, event_type, reason, message });
     }
 
-    /// Decides, acts and reports. Returns when to do so again.
+    /// Plans and performs the next actions, and reports the status. Returns the time of the next sync.
     async fn look(&mut self, turn: Option<Turn>) -> Option<tokio::time::Instant> {
         if let Some(refusal) = self.refusal.take() {
             if self.report(refusal.status(&self.pod.status)).await {
@@ -314,7 +315,7 @@ impl Worker {
             self.act(action);
         }
         for event in decision.events {
-            // The events follow from the stored status: until the new status is written, they come up again.
+            // Events are derived from the stored status, so they recur until the new status is written.
             if !self.recorded.contains(&event) {
                 self.record(event.clone());
                 self.recorded.push(event);
@@ -330,7 +331,7 @@ impl Worker {
         }
         self.recorded.clear();
         if is_pod_terminal(&self.pod) && !self.views.all().iter().any(ContainerView::is_running) {
-            // The pod may stay for long, and others may wait for its volumes.
+            // The pod object may remain for a long time, and other pods may be waiting for its volumes.
             self.tools.volumes.attached.leave(&self.pod.metadata.uid);
         }
         if decision.actions.contains(&Action::Restart) {
@@ -391,7 +392,7 @@ impl Worker {
             // Force-deleted: the watch will report it.
             Err(error) if error.is_not_found() => true,
             Err(error) => {
-                tracing::debug!(%error, "could not report a pod's status");
+                tracing::debug!(%error, "could not report the pod status");
                 false
             }
         }
@@ -412,7 +413,7 @@ impl Worker {
             Ok(_) => true,
             Err(error) if error.is_not_found() || error.is(Reason::Conflict) => true,
             Err(error) => {
-                tracing::debug!(%error, "could not delete a pod that has ended");
+                tracing::debug!(%error, "could not delete a terminated pod");
                 false
             }
         }

@@ -1,4 +1,5 @@
-//! The catalogue of images. Simulated ones have pull and start times, answers and failures; others are a `process`.
+//! The image catalog. A simulated image has pull and start times, responses and failure modes. An image with a
+//! `process` runs a real program.
 
 mod process;
 mod project;
@@ -17,87 +18,87 @@ pub use project::{Project, SYSTEM_DIRECTORIES};
 /// The built-in images.
 const BUILT_IN: &str = include_str!("../../../examples/images.yaml");
 
-/// The images that are known.
+/// The known images.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Catalogue {
     images: Vec<Image>,
-    /// The treatment of other images.
+    /// The policy for images that are not in the catalog.
     #[serde(skip)]
     others: Others,
 }
 
-/// The treatment of an image that the catalogue does not know.
+/// The policy for an image that is not in the catalog.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Others {
-    /// It runs as a small server that is named after its tag.
+    /// Run the image as a small server that responds with its tag.
     #[default]
     Run,
-    /// It cannot be pulled.
+    /// Fail the pull.
     Refuse,
 }
 
-/// An image.
+/// The description of an image.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct Image {
-    /// The name with its tag. The tag `*` stands for every tag.
+    /// The image name and tag. The tag `*` matches every tag.
     pub name: String,
-    /// The image that it is like, in all that it does not say itself.
+    /// The image from which this image inherits its unset fields.
     #[serde(default)]
     like: Option<String>,
-    /// Whether it cannot be pulled.
+    /// Whether pulling the image fails.
     #[serde(default)]
     pub missing: bool,
-    /// The real program that it is. Nothing of it is simulated then, but its pull.
+    /// The real program to run. If set, only the pull is simulated.
     #[serde(default)]
     pub process: Option<Box<Process>>,
-    /// The kind of program in it.
+    /// The kind of program that the image contains.
     #[serde(default)]
     pub nature: Nature,
     /// How long the first pull on a node takes.
     #[serde(default, deserialize_with = "read_duration")]
     pub pull_time: Duration,
-    /// How long a running container takes until it listens.
+    /// How long a running container takes to start listening.
     #[serde(default, deserialize_with = "read_duration")]
     pub start_time: Duration,
-    /// The port it listens on; `None` for those that its containers declare.
+    /// The port to listen on, or `None` to listen on the ports that the container declares.
     #[serde(default)]
     pub port: Option<u16>,
-    /// How long it takes to answer a request.
+    /// How long a response takes.
     #[serde(default, deserialize_with = "read_duration")]
     pub answer_time: Duration,
-    /// How much time of a processor an answer costs; `None` for the usual one.
+    /// The CPU time used per request, or `None` for the default.
     #[serde(default, deserialize_with = "read_optional_duration")]
     request_cost: Option<Duration>,
-    /// The answer to each HTTP request.
+    /// The response to each HTTP request.
     #[serde(default)]
     pub answer: Answer,
-    /// Number of requests after which it fails; `None` for never.
+    /// The number of requests after which the container starts failing, or `None` if it never fails.
     #[serde(default)]
     pub fail_after_requests: Option<u64>,
-    /// The answer once it fails; `None` for the normal answer.
+    /// The response while the container is failing, or `None` for the normal response.
     #[serde(default)]
     pub failure: Option<Answer>,
-    /// Probes get the usual answer, also once it fails.
+    /// Whether probes still get the normal response while the container is failing.
     #[serde(default)]
     pub spares_probes: bool,
-    /// The services, by their names in the pod's network, without which probes get an error.
+    /// The Services that must be reachable for probes to succeed, by the names that the pod resolves.
     #[serde(default)]
     pub probes_need: Vec<String>,
-    /// Time after which it exits by itself; `None` for never.
+    /// The time after which the container exits by itself, or `None` if it never does.
     #[serde(default, deserialize_with = "read_optional_duration")]
     pub exit_after: Option<Duration>,
-    /// The exit code when it exits by itself.
+    /// The exit code when the container exits by itself.
     #[serde(default)]
     pub exit_code: i32,
-    /// Its reaction to SIGTERM.
+    /// The reaction to SIGTERM.
     #[serde(default)]
     pub shutdown: Shutdown,
-    /// The results of commands that run in it.
+    /// The predefined results of commands that run in the container.
     #[serde(default)]
     exec: Vec<Exec>,
-    /// Whether nobody described it.
+    /// Whether this description is a fallback for an image that is not in the catalog.
     #[serde(skip)]
     is_guessed: bool,
 }
@@ -106,18 +107,18 @@ pub struct Image {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Nature {
-    /// A server, which is its entry point.
+    /// The entry point is a server.
     #[default]
     Server,
-    /// A shell: `args` are its command, and without one it ends at once.
+    /// The entry point is a shell that runs `args`. Without a command, it exits immediately.
     Shell,
-    /// A process that does nothing until it is told to end.
+    /// The entry point does nothing until it is stopped.
     Pause,
-    /// agnhost, the image of Kubernetes' own tests: `args` are its subcommand.
+    /// The entry point is agnhost, the Kubernetes test image. `args` selects the subcommand.
     Agnhost,
 }
 
-/// The result of a command. One without an entry does what everybody knows of it, or nothing.
+/// The predefined result of a command. Other commands use the simulated implementation, if there is one, or do nothing.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct Exec {
@@ -133,12 +134,13 @@ struct Exec {
 }
 
 impl Image {
-    /// The port of an image that names none, in a container that names none.
+    /// The port used if neither the image nor the container specifies one.
     pub const USUAL_PORT: u16 = 8080;
-    /// What a request costs at an image that does not say it.
+    /// The CPU time per request if the image does not specify it.
     const USUAL_COST: Duration = Duration::from_millis(5);
 
-    /// An image that nobody described: a small server that is named after its tag, unless its name is that of a program.
+    /// Returns the description of an image that is not in the catalog: a small server that responds with its tag, or a
+    /// real program if the name refers to one.
     fn undescribed(name: &str) -> Self {
         let process = path_and_tag(name).map(|(path, _)| Box::new(Process::at(path)));
         let tag = name.rsplit('/').next().and_then(|last| last.split_once([':', '@'])).map_or("latest", |(_, tag)| tag);
@@ -166,7 +168,7 @@ impl Image {
         }
     }
 
-    /// Takes from another image what this one does not say.
+    /// Returns this image with its unset fields taken from `base`.
     fn completed_by(&self, base: Self) -> Self {
         let time = |own: Duration, other: Duration| if own.is_zero() { other } else { own };
         let has_answer = self.answer.status != 200 || !self.answer.body.is_empty();
@@ -195,35 +197,35 @@ impl Image {
         }
     }
 
-    /// Whether its program is known to serve. Another one may also be a task that ends.
+    /// Returns whether the image is known to be a server. Other images may be tasks that run to completion.
     #[must_use]
     pub fn is_server(&self) -> bool {
         let serves = self.port.is_some() || !self.answer.body.is_empty() || self.exit_after.is_some();
         serves && !self.is_guessed
     }
 
-    /// Returns how much time of a processor the answer to a request costs.
+    /// Returns the CPU time used per request.
     #[must_use]
     pub fn request_cost(&self) -> Duration {
         self.request_cost.unwrap_or(Self::USUAL_COST)
     }
 
-    /// Returns the exit code and the output of a command in a container of this age; `None` if no entry applies. Among
-    /// several, the one with the highest `after` wins.
+    /// Returns the exit code and output of a command in a container of the given age, or `None` if no entry applies. If
+    /// several entries apply, the one with the highest `after` wins.
     #[must_use]
     pub fn exec(&self, command: &str, age: Duration) -> Option<(i32, &str)> {
         let entries = self.exec.iter().filter(|exec| exec.command == command && exec.after <= age);
         entries.max_by_key(|exec| exec.after).map(|exec| (exec.exit_code, exec.output.as_str()))
     }
 
-    /// Whether an entry is about this command.
+    /// Returns whether the image has an entry for `command`.
     #[must_use]
     pub fn describes(&self, command: &str) -> bool {
         self.exec.iter().any(|exec| exec.command == command)
     }
 }
 
-/// An HTTP answer; `{pod}` in the body stands for the pod's name.
+/// An HTTP response. `{pod}` in the body is replaced with the pod name.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Answer {
@@ -244,10 +246,10 @@ impl Default for Answer {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Shutdown {
-    /// Ends immediately, as most programs do.
+    /// Exits immediately, as most programs do.
     #[default]
     Immediate,
-    /// Serves until no new requests arrive, then ends.
+    /// Serves until no new requests arrive, then exits.
     Drain,
     /// Keeps running until it is killed.
     Ignore,
@@ -270,7 +272,7 @@ fn read_optional_duration<'de, D: serde::Deserializer<'de>>(deserializer: D) -> 
 }
 
 impl Catalogue {
-    /// Loads the images of a file, if one is given, followed by the built-in ones. Others run.
+    /// Loads the images from `file`, if given, followed by the built-in images. Unknown images are allowed to run.
     pub fn load(file: Option<&Path>) -> anyhow::Result<Self> {
         let mut images = Vec::new();
         if let Some(path) = file {
@@ -285,17 +287,17 @@ impl Catalogue {
         manifest::typed(text).map_err(anyhow::Error::msg)
     }
 
-    /// The same images, and this for others.
+    /// Sets the policy for images that are not in the catalog.
     #[must_use]
     pub fn with_others(self, others: Others) -> Self {
         Self { others, ..self }
     }
 
-    /// Finds the image with this name. A missing tag means `latest`. `None` if it cannot be pulled.
+    /// Finds an image by name; the tag defaults to `latest`. Returns `None` if the image cannot be pulled.
     #[must_use]
     pub fn find(&self, name: &str) -> Option<Image> {
         let short = shortened(name);
-        let described = self.images.iter().find(|image| image.name == name || describes(shortened(&image.name), short));
+        let described = self.images.iter().find(|image| image.name == name || entry_matches(shortened(&image.name), short));
         let by_name = described.filter(|image| !image.name.ends_with(":*"));
         let tag = path_and_tag(name).map(|(_, tag)| tag);
         match (described, self.others) {
@@ -308,30 +310,30 @@ impl Catalogue {
 }
 
 impl Catalogue {
-    /// Returns an image with what it takes from the one that it is like.
+    /// Returns `image` with the fields that it inherits through `like`.
     fn completed(&self, image: &Image) -> Image {
         let Some(like) = &image.like else { return image.clone() };
         let short = shortened(like);
         let mut originals = self.images.iter().filter(|original| original.like.is_none());
-        let base = originals.find(|original| original.name == *like || describes(shortened(&original.name), short));
-        // An image that nobody described is named after its own tag.
+        let base = originals.find(|original| original.name == *like || entry_matches(shortened(&original.name), short));
+        // A fallback base must respond with the derived image's tag.
         let name = if like.starts_with(PROCESS) { like } else { &image.name };
         image.completed_by(base.cloned().unwrap_or_else(|| Image::undescribed(name)))
     }
 }
 
-/// Removes the registry and the folder that Docker adds to a name without any.
+/// Strips the registry and the `library/` prefix that Docker adds to unqualified names.
 fn shortened(name: &str) -> &str {
     let name = ["docker.io/", "index.docker.io/"].iter().find_map(|host| name.strip_prefix(host)).unwrap_or(name);
     name.strip_prefix("library/").unwrap_or(name)
 }
 
-/// Words in a tag or a name by which people mean an image that does not exist.
+/// Substrings of a name or tag that conventionally mark an image as nonexistent.
 const MISSING: [&str; 8] =
     ["missing", "nonexistent", "non-existent", "nonexisting", "not-exist", "notexist", "notfound", "not-found"];
 
-/// Whether an image says of itself that it does not exist: `nginx:does-not-exist`, `webserver:404`. A rollout to one
-/// is meant to get stuck.
+/// Returns whether the name marks the image as nonexistent, such as `nginx:does-not-exist` or `webserver:404`. A
+/// rollout to such an image is meant to get stuck.
 fn says_missing(name: &str) -> bool {
     let last = name.rsplit('/').next().unwrap_or(name);
     let words: Vec<&str> = last.split('@').next().unwrap_or(last).split([':', '.', '_']).collect();
@@ -341,8 +343,8 @@ fn says_missing(name: &str) -> bool {
     })
 }
 
-/// Whether an entry of the catalogue is about an image: `nginx:*` about `nginx:1.27` and `nginx@sha256:…`.
-fn describes(entry: &str, image: &str) -> bool {
+/// Returns whether a catalog entry matches an image. For example, `nginx:*` matches `nginx:1.27` and `nginx@sha256:…`.
+fn entry_matches(entry: &str, image: &str) -> bool {
     let parts = |name: &str| {
         let folder = name.rfind('/').map_or(0, |slash| slash.saturating_add(1));
         let tag = name.get(folder..).and_then(|last| last.find([':', '@'])).map(|at| folder.saturating_add(at));
@@ -448,7 +450,7 @@ mod tests {
             assert!(catalogue.find(&format!("luksa/kubia:{tag}")).is_some());
         }
         assert!(catalogue.find("luksa/kubia").is_none());
-        assert!(catalogue.find("luksa/kubia:v9").is_none(), "the tour needs one that is missing");
+        assert!(catalogue.find("luksa/kubia:v9").is_none(), "the tour needs a missing image");
         assert_eq!(catalogue.find("docker.io/luksa/kubia:v1").unwrap().port, Some(8080));
         assert!(Catalogue::parse("images: [{name: a, anser: 1}]").is_err());
         let problem = Catalogue::parse("images: [{name: a, answer: {status: 99, body: x}}]").unwrap_err().to_string();

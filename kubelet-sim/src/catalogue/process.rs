@@ -1,4 +1,4 @@
-//! Images that are real programs, and where these are on the machine.
+//! Process images, which run a real program, and how their files are located on the host.
 
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -7,56 +7,56 @@ use std::path::{Path, PathBuf};
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The beginning of the name of an image that is a program, and of its id.
+/// The prefix of the name and ID of a process image.
 pub const PROCESS: &str = "process:";
-/// The folders in which a container looks for commands.
+/// The default `PATH` of a container.
 pub const SEARCH_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// A program, as a catalogue describes it.
+/// A program as described in the catalog.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Process {
     /// The entry point.
     #[serde(deserialize_with = "read_words")]
     command: Vec<String>,
-    /// Its usual arguments.
+    /// The default arguments.
     #[serde(default, deserialize_with = "read_words")]
     args: Vec<String>,
-    /// Its usual variables.
+    /// The default environment variables.
     #[serde(default, deserialize_with = "read_variables")]
     env: BTreeMap<String, String>,
-    /// Its working folder.
+    /// The working directory.
     #[serde(default)]
     workdir: Option<PathBuf>,
-    /// Further files and folders that it may read.
+    /// Additional files and directories that the program may read.
     #[serde(default)]
     files: Vec<PathBuf>,
-    /// A folder with all files of the image. The command and the working folder are then paths in there.
+    /// A directory with the image's root file system. If set, `command` and `workdir` are paths inside it.
     #[serde(default)]
     root: Option<PathBuf>,
-    /// Whether the path comes from an image name, which a manifest controls, and not from the user's catalogue.
+    /// Whether the path comes from an image name, which a manifest controls, instead of from the user's catalog.
     #[serde(skip)]
     pub is_from_image_name: bool,
 }
 
-/// A program that was found. All paths are absolute.
+/// A program that has been located on the host. All paths are absolute.
 #[derive(Debug, Clone, Default)]
 pub struct Installed {
     /// The entry point.
     pub command: Vec<String>,
-    /// Its usual arguments.
+    /// The default arguments.
     pub args: Vec<String>,
-    /// Its usual variables.
+    /// The default environment variables.
     pub env: BTreeMap<String, String>,
-    /// Its working folder.
+    /// The working directory.
     pub workdir: Option<PathBuf>,
-    /// All files and folders of the machine that it is given, itself included.
+    /// The host files and directories that the program may read, including the program itself.
     pub files: Vec<PathBuf>,
-    /// The folder with all files of its image.
+    /// The directory with the image's root file system.
     pub root: Option<PathBuf>,
 }
 
-/// Splits `process:PATH:TAG` into the path and the tag, which may be empty; `None` for the name of another image.
+/// Splits `process:PATH:TAG` into the path and the tag, which may be empty. Returns `None` for other image names.
 #[must_use]
 pub fn path_and_tag(image: &str) -> Option<(&str, &str)> {
     let rest = image.strip_prefix(PROCESS)?;
@@ -64,23 +64,23 @@ pub fn path_and_tag(image: &str) -> Option<(&str, &str)> {
 }
 
 impl Process {
-    /// The program at the path in an image name, and nothing else.
+    /// Describes the program at `path`, taken from an image name, with default settings.
     #[must_use]
     pub fn at(path: &str) -> Self {
         Self { command: vec![path.to_owned()], is_from_image_name: true, ..Self::default() }
     }
 
-    /// Finds its files. Relative paths begin in `folder`.
+    /// Locates the program and its files. Relative paths are resolved against `dir`.
     ///
     /// # Errors
-    /// If one is missing: a sentence for users.
+    /// Returns a user-facing message if a file is missing.
     pub fn find(&self, folder: &Path) -> Result<Installed, String> {
         let found = |field: &str, path: &PathBuf| {
             let whole = folder.join(path);
-            whole.canonicalize().map_err(|error| format!("its `{field}`, {}: {error}", whole.display()))
+            whole.canonicalize().map_err(|error| format!("could not resolve `{field}` {}: {error}", whole.display()))
         };
         let Self { mut command, args, env, workdir, files, root, .. } = self.clone();
-        let first = command.first_mut().filter(|first| !first.is_empty()).ok_or("it names no program")?;
+        let first = command.first_mut().filter(|first| !first.is_empty()).ok_or("`command` is empty")?;
         let mut files = files.iter().map(|path| found("files", path)).collect::<Result<Vec<_>, _>>()?;
         if let Some(root) = root.as_ref().map(|path| found("root", path)).transpose()? {
             return Ok(Installed { command, args, env, workdir, files, root: Some(root) });
@@ -95,7 +95,7 @@ impl Process {
     }
 }
 
-/// Finds a program as a shell would. One that is a link keeps its name, by which it may go.
+/// Finds a program as a shell would. A symbolic link is not resolved, because the program may depend on its name.
 fn program(word: &str, workdir: Option<&Path>, folder: &Path) -> Result<PathBuf, String> {
     let mut folders: Vec<PathBuf> = workdir.into_iter().chain([folder]).map(Path::to_owned).collect();
     if !word.contains('/') {
@@ -106,7 +106,7 @@ fn program(word: &str, workdir: Option<&Path>, folder: &Path) -> Result<PathBuf,
         let advice = if word.contains(' ') {
             "write a command with arguments as a list"
         } else {
-            "build it, or give its whole path"
+            "build it, or give its full path"
         };
         return Err(format!("there is no file {word}{hint}; {advice}"));
     };
@@ -124,12 +124,12 @@ pub(super) fn search_directories() -> Vec<PathBuf> {
     std::env::split_paths(&path).filter(|directory| directory.is_absolute()).collect()
 }
 
-/// People write `8080` and `true` where a text is meant.
+/// Converts a scalar to a string, because users write `8080` and `true` without quotes.
 fn scalar<E: serde::de::Error>(value: Value) -> Result<String, E> {
     match value {
         Value::String(text) => Ok(text),
         Value::Number(_) | Value::Bool(_) => Ok(value.to_string()),
-        Value::Null | Value::Array(_) | Value::Object(_) => Err(E::custom(format!("{value} is not a text"))),
+        Value::Null | Value::Array(_) | Value::Object(_) => Err(E::custom(format!("{value} is not a string"))),
     }
 }
 
@@ -140,13 +140,13 @@ fn read_words<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Vec<S
     }
 }
 
-/// Reads a map, or a list as a container has it.
+/// Reads either a map or a list of `name` and `value` pairs, as in a container spec.
 fn read_variables<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
     let part = |entry: &Value, name: &str| scalar(entry.get(name).cloned().unwrap_or_default());
     match Value::deserialize(deserializer)? {
         Value::Object(map) => map.into_iter().map(|(name, value)| Ok((name, scalar(value)?))).collect(),
         Value::Array(list) => list.iter().map(|entry| Ok((part(entry, "name")?, part(entry, "value")?))).collect(),
-        other => Err(serde::de::Error::custom(format!("{other} is no map of names to values"))),
+        other => Err(serde::de::Error::custom(format!("{other} is not a map of names to values"))),
     }
 }
 
@@ -175,10 +175,10 @@ mod tests {
         assert!(shell.command[0].ends_with("/bin/sh") && shell.files[0].ends_with("src"), "{shell:?}");
         assert_eq!((shell.args.join(" "), shell.env["A"].as_str()), ("-c 1".to_owned(), "1"));
         for (json, reason) in [
-            (r#"{"command": []}"#, "names no program"),
+            (r#"{"command": []}"#, "`command` is empty"),
             (r#"{"command": "./web"}"#, "there is no file ./web in /"),
             (r#"{"command": "sh -c true"}"#, "as a list"),
-            (r#"{"command": "sh", "workdir": "none"}"#, "its `workdir`"),
+            (r#"{"command": "sh", "workdir": "none"}"#, "could not resolve `workdir`"),
             (r#"{"command": "./src"}"#, "there is no file"),
             (r#"{"command": "./Cargo.toml"}"#, "is not executable"),
             (r#"{"command": "sh", "files": ["none"]}"#, "/none: No such file"),

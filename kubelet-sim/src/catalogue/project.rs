@@ -1,10 +1,10 @@
-//! The project directory, and which files of the machine a manifest may name as its program.
+//! The project directory, and the host files that a manifest may name as its program.
 
 use std::path::{Path, PathBuf};
 
 use super::process::search_directories;
 
-/// The directories with the programs and libraries of the machine.
+/// The directories that contain the host's programs and libraries.
 pub const SYSTEM_DIRECTORIES: [&str; 6] = ["/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64"];
 /// The default name of a cluster's directory.
 const CLUSTER_DIRECTORY: &str = ".squall";
@@ -38,10 +38,10 @@ impl Project {
         (!contains_home && self.directory.parent().is_some()).then_some(&self.directory)
     }
 
-    /// Checks that a manifest may name `program`. The container can read that file, whatever its `command` is.
+    /// Checks that a manifest may name `program`. The container can read that file regardless of its `command`.
     ///
     /// # Errors
-    /// If the file is not in the project directory, a system directory or `$PATH`: a sentence for users.
+    /// Returns a user-facing message if the file is not in the project directory, a system directory or `$PATH`.
     pub fn check_program(&self, program: &Path) -> Result<(), String> {
         let target = program.canonicalize().map_err(|error| format!("{}: {error}", program.display()))?;
         if self.hidden.iter().any(|hidden| target.starts_with(hidden)) {
@@ -56,7 +56,7 @@ impl Project {
         }
         Err(format!(
             "{} is outside the project directory {} and the system directories; copy it into the project, \
-             or describe the image in an --images catalogue",
+             or describe the image in an --images catalog",
             target.display(),
             self.directory.display()
         ))

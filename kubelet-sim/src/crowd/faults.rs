@@ -1,5 +1,5 @@
-//! The faults of single nodes: the end of a kubelet or a runtime, and a cut that separates a node from everything. Other
-//! faults concern the whole process.
+//! Faults that target a single node: killing its kubelet or runtime, and partitioning it from everything else. All
+//! other faults affect the whole process.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -11,18 +11,17 @@ use squall_process::faults::{
 
 use super::host::Host;
 
-/// A cut needs processes of its own for this node if it is not whole.
-const WHOLE: &str = "nodes that share a process can only be cut off from everything, both ways and without a reset; for \
-                     more, create the cluster with --processes --links";
+/// The error for a partial partition, which requires separate processes for the node.
+const WHOLE: &str = "nodes that share a process can only be partitioned from everything, in both directions and without a reset; for other link faults, create the cluster with --processes --links";
 
-/// Breaks the nodes of a process.
+/// Injects faults into the nodes of this process.
 pub struct Faults {
     hosts: Arc<BTreeMap<String, Arc<Host>>>,
     in_force: Mutex<BTreeMap<String, Entry>>,
     process: Arc<Board>,
 }
 
-/// A fault in force.
+/// An active fault.
 struct Entry {
     fault: Fault,
     deed: Deed,
@@ -30,9 +29,9 @@ struct Entry {
 
 /// The effect of a fault on one node.
 enum Deed {
-    /// The kubelet or the runtime has ended.
+    /// The kubelet or the runtime was killed.
     Ended(Arc<Host>, NodePart),
-    /// The line is cut. The number is the count of what it had held before.
+    /// The node is partitioned. The number is the link's count of held operations when the partition began.
     Cut(Arc<Host>, u64),
 }
 
@@ -47,7 +46,7 @@ impl Deed {
 
     fn receipt(&self) -> Receipt {
         match self {
-            Self::Ended(..) => Receipt { count: 1, text: "it has ended".to_owned() },
+            Self::Ended(..) => Receipt { count: 1, text: "killed".to_owned() },
             Self::Cut(host, before) => {
                 let count = host.line().held().saturating_sub(*before);
                 Receipt { count, text: format!("{count} requests and connections were held") }
@@ -56,7 +55,7 @@ impl Deed {
     }
 }
 
-/// Returns the node that a cut separates from everything.
+/// Returns the index of the node that a link fault fully partitions, or `None` for any other link fault.
 fn cut_off(link: &LinkFault) -> Option<&str> {
     let end = match (link.from.as_str(), link.to.as_str()) {
         (end, "") | ("", end) => end,
@@ -67,7 +66,7 @@ fn cut_off(link: &LinkFault) -> Option<&str> {
 }
 
 impl Faults {
-    /// Creates the target of faults for these nodes.
+    /// Creates the fault target for the given nodes.
     pub fn new(hosts: Arc<BTreeMap<String, Arc<Host>>>) -> Self {
         Self { hosts, in_force: Mutex::default(), process: process() }
     }
@@ -77,10 +76,10 @@ impl Faults {
     }
 
     fn host(&self, name: &str) -> Result<Arc<Host>, String> {
-        self.hosts.get(name).cloned().ok_or_else(|| format!("this process has no {name}"))
+        self.hosts.get(name).cloned().ok_or_else(|| format!("{name} does not run in this process"))
     }
 
-    /// Breaks one node.
+    /// Applies a fault to one node.
     fn strike(&self, what: &What) -> Result<Deed, String> {
         match what {
             What::Node(fault) => {
@@ -98,7 +97,7 @@ impl Faults {
                 host.line().cut();
                 Ok(Deed::Cut(host, held))
             }
-            What::Disk(_) | What::Clock(_) | What::Watch(_) => Err("not a fault of one node".to_owned()),
+            What::Disk(_) | What::Clock(_) | What::Watch(_) => Err("this fault cannot target a single node".to_owned()),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! One node among many: its kubelet and its runtime, which can end and start again alone.
+//! One node of the multi-node kubelet. Its kubelet and its runtime can be killed and restarted independently.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -29,7 +29,7 @@ use crate::agent::worker::Tools;
 use crate::line::Line;
 use crate::runtime::{Local, Plan};
 
-/// The things that all nodes of a process use.
+/// The state that all nodes of a process share.
 pub struct Shared {
     pub client: Client,
     pub recorder: Recorder,
@@ -38,7 +38,7 @@ pub struct Shared {
     pub nodes: Cache<Node>,
     pub tls: Arc<ServerConfig>,
     pub plan: Plan,
-    /// The certificate of the cluster's CA.
+    /// The path of the cluster's CA certificate.
     pub ca: PathBuf,
     pub turns: Turns,
 }
@@ -50,15 +50,15 @@ pub struct Host {
     line: Line,
     beat: Instant,
     shared: Arc<Shared>,
-    /// `None` while it has ended.
+    /// The runtime, or `None` while it is stopped.
     runtime: Arc<ArcSwapOption<Local>>,
-    /// `None` while it has ended.
+    /// The kubelet task, or `None` while it is stopped.
     kubelet: Mutex<Option<AbortHandle>>,
-    /// Sends the changes of pods to the kubelet.
+    /// Sends pod changes to the kubelet.
     changes: ArcSwapOption<ChangeSender>,
 }
 
-/// The pause before a kubelet that has failed starts again.
+/// The delay before a failed kubelet is restarted.
 const PAUSE: Duration = Duration::from_secs(1);
 
 impl Host {
@@ -76,12 +76,12 @@ impl Host {
         }
     }
 
-    /// Returns the line to everything else.
+    /// Returns the node's network link.
     pub fn line(&self) -> &Line {
         &self.line
     }
 
-    /// Returns the node, if its ports are served, which ends with its runtime.
+    /// Returns the node if its ports are being served, which requires a running runtime.
     pub fn served(&self) -> Option<ServedNode> {
         self.runtime.load().is_some().then(|| ServedNode { name: self.name.clone(), range: self.range })
     }
@@ -90,14 +90,14 @@ impl Host {
         self.kubelet.lock()
     }
 
-    /// Passes on a change of a pod.
+    /// Forwards a pod change to the kubelet.
     pub fn notify(&self, change: Change<Pod>) {
         if let Some(changes) = self.changes.load().as_ref() {
             changes.send(change);
         }
     }
 
-    /// Starts what is not running.
+    /// Starts the runtime and the kubelet, unless they are running.
     pub fn start(self: &Arc<Self>) {
         self.start_runtime();
         self.start_kubelet();
@@ -111,13 +111,13 @@ impl Host {
         }
     }
 
-    /// Ends the runtime at once, and its containers with it.
+    /// Kills the runtime and its containers.
     pub fn end_runtime(&self) {
         self.runtime.store(None);
         self.shared.placed.changed.notify_one();
     }
 
-    /// Ends the kubelet at once. The containers run on.
+    /// Kills the kubelet. The containers keep running.
     pub fn end_kubelet(&self) {
         if let Some(kubelet) = self.kubelet().take() {
             kubelet.abort();
@@ -133,13 +133,13 @@ impl Host {
         }
     }
 
-    /// Runs the kubelet, and starts it again when it fails: the other nodes have nothing to do with that.
+    /// Runs the kubelet and restarts it when it fails, so the failure does not affect the other nodes.
     async fn keep_kubelet(self: Arc<Self>) {
         loop {
             let (sender, changes) = channel();
             self.changes.store(Some(Arc::new(sender)));
             let error = self.new_kubelet().run(changes).await;
-            tracing::error!(node = self.name, "the kubelet ended and starts again: {error:#}");
+            tracing::error!(node = self.name, "the kubelet failed and will restart: {error:#}");
             tokio::time::sleep(PAUSE).await;
         }
     }
@@ -186,7 +186,7 @@ impl Host {
         let runtime = self.runtime.clone();
         RuntimeClient::new(Way::Here(Arc::new(move |request| match runtime.load().as_ref() {
             Some(runtime) => runtime.answer(request),
-            None => async { Err("the runtime has ended".into()) }.boxed(),
+            None => async { Err("the runtime is not running".into()) }.boxed(),
         })))
     }
 }

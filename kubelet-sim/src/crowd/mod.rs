@@ -1,7 +1,8 @@
-//! Many nodes in one process. They share the connection to the apiservers, the watches and the table of services. Each has
-//! its own identity, Lease, addresses, images and server, and can be ended or cut off alone.
+//! The multi-node kubelet, which runs many nodes in one process. The nodes share the API server connection, the watches
+//! and the Service routing table. Each node has its own identity, Lease, addresses, images and server, and can be
+//! killed or partitioned individually.
 //!
-//! `host` is one node; `faults` breaks it.
+//! `host` implements one node, and `faults` injects faults into nodes.
 
 mod faults;
 mod host;
@@ -35,40 +36,42 @@ use faults::Faults;
 use host::{Host, Shared};
 use tokio_util::sync::CancellationToken;
 
-/// Number of open files that a node needs: one for each pod, and some of its own.
+/// The number of file descriptors that a node needs: one per pod, plus a few of its own.
 const FILES: u64 = 120;
-/// Number of these that are the node's own: its kubelet's server, and a node port.
+/// The number of a node's file descriptors that are reserved for its kubelet server and a node port.
 const FILES_OF_NODE: u64 = 2;
-/// Number of open files that the process needs beside its nodes.
+/// The number of file descriptors that the process needs apart from its nodes.
 const OTHER_FILES: u64 = 1_024;
-/// Heartbeats are spread over this many moments, and as many nodes in a row have the same one: they share a request.
+/// The number of heartbeat phases. Groups of this many consecutive nodes share a phase, so their heartbeats are batched
+/// into one request.
 const BEATS: usize = 16;
 
-/// Runs these nodes until `stopping` becomes true. Their pods end with them.
+/// Runs the given nodes until `stopping` is cancelled. Their pods stop with them.
 pub fn run_crowd(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationToken) -> Work {
     Box::pin(work(flags, nodes, stopping))
 }
 
-/// Returns on how many ports the containers of so many nodes may listen together.
-fn listeners(nodes: usize) -> anyhow::Result<usize> {
+/// Raises the open file limit, and returns the total number of ports on which the containers of `nodes` nodes may
+/// listen.
+fn max_listeners(nodes: usize) -> anyhow::Result<usize> {
     let nodes = u64::try_from(nodes)?;
     let needed = nodes.saturating_mul(FILES).saturating_add(OTHER_FILES);
     let allowed = ask_for_files(needed);
-    // The nodes themselves need some, too: without these, the process would lose its apiservers.
+    // Reserve descriptors for the nodes themselves, or the process could lose its API server connections.
     let reserved = nodes.saturating_mul(FILES_OF_NODE).saturating_add(OTHER_FILES);
     let listeners = usize::try_from(allowed.saturating_sub(reserved))?.min(Semaphore::MAX_PERMITS);
     if allowed < needed {
         tracing::warn!(
             allowed,
             listeners,
-            "further containers run without listening; a higher limit (ulimit -n) helps"
+            "the open file limit is too low, so some containers may not listen on their ports; raise it with ulimit -n"
         );
     }
     Ok(listeners)
 }
 
 async fn work(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationToken) -> anyhow::Result<()> {
-    let listeners = listeners(nodes.len())?;
+    let listeners = max_listeners(nodes.len())?;
     let timing = Timing::of(flags.timing);
     let first = PodRange::of(flags.pod_cidr).map_err(anyhow::Error::msg)?;
     let ranges: Vec<PodRange> = (0..nodes.len()).map(|place| first.further(place)).collect();
@@ -119,15 +122,15 @@ async fn work(flags: KubeletFlags, nodes: Range<usize>, stopping: CancellationTo
     let running = || hosts.values().filter_map(|host| host.served()).collect();
     tokio::select! {
         () = telling => bail!("the event recorder stopped"),
-        error = client.follow_apiservers() => bail!("the watch of the apiservers failed permanently: {error}"),
+        error = client.follow_apiservers() => bail!("the API server watch failed permanently: {error}"),
         error = shared.nodes.follow(client.clone(), Selection::all(Kind::Node), |_| {}) => {
-            bail!("the watch of the nodes failed permanently: {error}")
+            bail!("the node watch failed permanently: {error}")
         }
         error = shared.placed.follow(&client, "spec.nodeName!=".to_owned(), pass_on) => {
-            bail!("the watch of the pods failed permanently: {error}")
+            bail!("the pod watch failed permanently: {error}")
         }
         error = services::follow(&running, &client, &network, &recorder, &shared.placed, services::delay(&flags, timing)) => {
-            bail!("the watch of the services failed permanently: {error}")
+            bail!("the service watch failed permanently: {error}")
         }
         () = stopping.cancelled() => {
             plan.end_programs();

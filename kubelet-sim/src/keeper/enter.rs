@@ -1,5 +1,5 @@
-//! The first moments of each program: a child of the keeper reads its orders, goes to its place, gives up its rights, and
-//! becomes the program. So nothing of Squall stays in a container.
+//! The startup code of each program. A child of the supervisor reads its launch spec, enters its sandbox, drops its
+//! privileges and executes the program, so no Squall code remains in the container.
 
 use std::convert::Infallible;
 use std::fs::File;
@@ -17,14 +17,15 @@ use rustix::thread::{ThreadNameSpaceType as Space, move_into_link_name_space, mo
 use super::wire::{self, Launch, Place};
 use super::{landlock, room, root};
 
-/// The longest file that a program in a room may write.
+/// The maximum size of a file that a sandboxed program may write.
 const LONGEST_FILE: u64 = 1 << 30;
 
-/// Becomes the program that the runtime at the other end of standard input asks for. If that fails, it tells the runtime why.
+/// Executes the program requested by the runtime that is connected to standard input. Reports any failure to the
+/// runtime.
 pub fn enter() -> anyhow::Result<()> {
     rustix::process::set_parent_process_death_signal(Some(Signal::KILL))?;
     io::stdout().write_all(b"\n")?;
-    // This copy closes when the program begins, which tells the runtime so.
+    // This descriptor closes on `exec`, which tells the runtime that the program has started.
     let orders = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let (launch, files) = wire::receive(&orders)?;
     match follow(&launch, files) {
@@ -38,7 +39,7 @@ fn follow(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
     let streams: [OwnedFd; 3] = streams.try_into().map_err(|_| anyhow!("too many files are open (ulimit -n)"))?;
     rustix::process::setsid()?;
     if launch.is_terminal {
-        rustix::process::ioctl_tiocsctty(&streams[0]).context("taking the terminal")?;
+        rustix::process::ioctl_tiocsctty(&streams[0]).context("setting the controlling terminal")?;
     }
     match &launch.place {
         Place::Plain => {}
@@ -52,7 +53,8 @@ fn follow(launch: &Launch, mut streams: Vec<OwnedFd>) -> anyhow::Result<()> {
                 .context("entering the pod")?;
             rustix::process::umask(Mode::from_raw_mode(0o022));
             root::build(plan, &launch.folder)?;
-            // In there, it has no say about the mounts and the network, which belong to the keeper's.
+            // In the nested user namespace, the program cannot change the mounts or the network, which belong to the
+            // supervisor's user namespace.
             room::become_user(plan.user.0, plan.user.1)?;
             confine()?;
         }
@@ -99,16 +101,16 @@ fn execute(program: &str, arguments: &[String], launch: &Launch, streams: [Owned
     })
 }
 
-/// Says why a program is not found although its file is there.
+/// Explains why executing an existing file failed with "not found".
 fn lacks(file: File) -> String {
     let mut first = Vec::new();
-    // Without its first line, the advice is the general one.
+    // If the first line cannot be read, give the generic hint.
     drop(BufReader::new(file.take(256)).read_until(b'\n', &mut first));
     let first = String::from_utf8_lossy(&first);
     match first.strip_prefix("#!").map(|line| line.trim_end_matches('\n')) {
-        Some(line) if line.ends_with('\r') => format!("its first line is {line:?}; save it with the line ends of Unix"),
+        Some(line) if line.ends_with('\r') => format!("its first line is {line:?}; save it with Unix line endings"),
         line => format!(
-            "its interpreter{} is missing; name that folder in `files` of its image",
+            "its interpreter{} is missing; name that directory in `files` of its image",
             line.map(|line| format!(" {line:?}")).unwrap_or_default()
         ),
     }

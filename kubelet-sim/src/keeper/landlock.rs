@@ -21,9 +21,10 @@ use crate::catalogue::SYSTEM_DIRECTORIES;
 
 /// The newest Landlock version whose features are requested. An older kernel enforces those that it has.
 const NEWEST_ABI: ABI = ABI::V9;
-/// What C libraries and language runtimes read. The rest of `/etc` may hold credentials.
+/// The paths that C libraries and language runtimes read. The rest of `/etc` may hold credentials.
 ///
-/// `/proc` does not reveal the environment or memory of other processes, because Landlock denies `ptrace` access to them.
+/// `/proc` does not reveal the environment or memory of other processes, because Landlock denies `ptrace` access to
+/// them.
 const RUNTIME_PATHS: [&str; 19] = [
     "/etc/crypto-policies",
     "/etc/gai.conf",

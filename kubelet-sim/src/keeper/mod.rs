@@ -1,10 +1,10 @@
-//! The keeper: a small process beside a runtime that makes rooms for pods, and is the parent of their programs. It is root
-//! in a user namespace of its own, so that the runtime need not be. It knows nothing of pods, and keeps nothing: whoever
-//! holds the files of a room holds the room.
+//! The sandbox supervisor: a small helper process of the runtime that creates pod sandboxes and is the parent of their
+//! processes. It is root in its own user namespace, so the runtime needs no privileges. The supervisor knows nothing
+//! about pods and is stateless: a sandbox lives while a descriptor of its namespaces is open.
 //!
-//! `wire` has what a runtime says to it. `room` makes the namespaces of a pod, and `netlink` speaks to the kernel about
-//! their network. Each program begins as `enter`, which builds the `root` of its container, or restricts itself with
-//! `landlock` where there are no namespaces.
+//! `wire` defines the messages between the runtime and the supervisor. `namespaces` creates the namespaces of a pod,
+//! and `netlink` configures their network. Each program starts in `enter`, which builds the container's `root` file
+//! system, or applies `landlock` if namespaces are unavailable.
 
 mod enter;
 pub mod landlock;
@@ -29,20 +29,21 @@ pub use enter::enter;
 pub use root::open_volume;
 use wire::{Numbering, Request};
 
-/// The first Linux that counts processes by user namespace.
+/// The first Linux version that counts processes per user namespace.
 const OLDEST_LINUX: (u32, u32) = (5, 14);
 
-/// The children that nobody has reaped yet; `None` once the runtime is gone.
+/// The child processes that have not been reaped yet, or `None` after the runtime has exited.
 type Children = Mutex<Option<BTreeSet<i32>>>;
 
-/// Returns a command that starts this program again in another role, even if its file was replaced since.
+/// Returns a command that runs the current binary with the subcommand `role`. This works even if the binary has been
+/// replaced on disk.
 pub fn in_role(role: &str) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command.arg0("kubelet-sim").arg(role);
     command
 }
 
-/// Serves the runtime at the other end of standard input until that is gone. Then it ends all programs.
+/// Serves the runtime that is connected to standard input until it disconnects, then kills all child processes.
 pub fn keep() -> anyhow::Result<()> {
     let line = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let (makes_rooms, _): (bool, _) = wire::receive(&line)?;
@@ -50,16 +51,17 @@ pub fn keep() -> anyhow::Result<()> {
     wire::answer(&line, ready.map(|()| ((), Vec::new())))?;
     let children: &Children = &Mutex::new(Some(BTreeSet::new()));
     std::thread::scope(|scope| {
-        // A thread for each request: it may move to other namespaces, and a program dies with the thread that started it.
+        // Use one thread per request: a request may move its thread to other namespaces, and a child dies with the
+        // thread that started it.
         while let Ok(((), files)) = wire::receive(&line) {
             for talk in files.into_iter().map(UnixStream::from) {
-                // Whoever gets no answer, for either reason, says so.
+                // If spawning or serving fails, the runtime reports the missing response.
                 drop(std::thread::Builder::new().spawn_scoped(scope, move || drop(serve(&talk, children))));
             }
         }
         let mut children = children.lock();
         for pid in children.take().into_iter().flatten().filter_map(Pid::from_raw) {
-            // It may have ended by itself.
+            // The process may have exited already.
             rustix::process::kill_process(pid, Signal::KILL).ok();
         }
     });
@@ -82,13 +84,13 @@ fn serve(talk: &UnixStream, children: &Children) -> io::Result<()> {
     }
 }
 
-/// Starts a process that waits for its orders at the first of these files. Returns it, and a handle for signals.
+/// Starts a process that reads its launch spec from the first descriptor in `fds`. Returns the child and its pidfd.
 fn start(numbering: Numbering, files: Vec<OwnedFd>) -> anyhow::Result<(Child, OwnedFd)> {
     let mut files = files.into_iter();
-    let orders = files.next().context("no socket for the orders")?;
+    let orders = files.next().context("the request has no launch socket")?;
     match numbering {
         Numbering::Host => {}
-        Numbering::Own => room::unshare(UnshareFlags::NEWPID).context("making a process namespace")?,
+        Numbering::Own => room::unshare(UnshareFlags::NEWPID).context("creating a PID namespace")?,
         Numbering::Shared => {
             let other = files.next().context("no process to join")?;
             move_into_thread_name_spaces(other.as_fd(), ThreadNameSpaceType::PROCESS_ID)
@@ -96,7 +98,8 @@ fn start(numbering: Numbering, files: Vec<OwnedFd>) -> anyhow::Result<(Child, Ow
         }
     }
     let mut child = in_role("enter").stdin(orders).stdout(Stdio::piped()).spawn().context("starting a process")?;
-    // It says when it has bound its life to this thread. Until then, it gets no orders.
+    // The child writes one byte once it has set its parent death signal. It must not receive the launch spec before
+    // that.
     let bound = child.stdout.take().map_or(Ok(()), |mut output| output.read_exact(&mut [0]));
     match bound.and_then(|()| Ok(rustix::process::pidfd_open(Pid::from_child(&child), PidfdFlags::empty())?)) {
         Ok(handle) => Ok((child, handle)),
@@ -104,7 +107,7 @@ fn start(numbering: Numbering, files: Vec<OwnedFd>) -> anyhow::Result<(Child, Ow
     }
 }
 
-/// Tells the runtime of a child, waits for its end, and tells its exit code as one byte.
+/// Reports a child to the runtime, waits for it to exit, and sends its exit code as one byte.
 fn attend(
     mut talk: &UnixStream,
     mut child: Child,
@@ -118,12 +121,12 @@ fn attend(
     if !is_wanted || wire::answer(talk, Ok((number, vec![handle]))).is_err() {
         child.kill()?;
     }
-    // Its number stays its own until it is reaped.
+    // Do not reap the child yet, so its PID cannot be reused.
     rustix::io::retry_on_intr(|| {
         rustix::process::waitid(WaitId::Pid(pid), WaitIdOptions::EXITED | WaitIdOptions::NOWAIT)
     })?;
     if numbering == Numbering::Host {
-        // No namespace ends with it. Its group may be empty.
+        // Without a PID namespace, descendants outlive the child, so kill its process group. The group may be empty.
         rustix::process::kill_process_group(pid, Signal::KILL).ok();
     }
     children.lock().as_mut().map(|children| children.remove(&number));

@@ -1,4 +1,4 @@
-//! The few things that Linux is asked by netlink: to wire the network of a room, and who listens in a network.
+//! A minimal netlink client that configures a sandbox's network and lists listening sockets.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
@@ -6,7 +6,7 @@ use std::os::fd::{AsFd, OwnedFd};
 
 use rustix::net::{AddressFamily, Protocol, RecvFlags, SendFlags, SocketFlags, SocketType, netlink};
 
-// Types and flags of messages, and types of attributes: linux/netlink.h, rtnetlink.h, if_link.h and sock_diag.h.
+// Message types, message flags and attribute types from linux/netlink.h, rtnetlink.h, if_link.h and sock_diag.h.
 const ERROR: u16 = 2;
 const DONE: u16 = 3;
 const NEW_LINK: u16 = 16;
@@ -25,26 +25,26 @@ const IPV4: u8 = 2;
 const IPV6: u8 = 10;
 
 const HEADER: usize = 16;
-/// The numbers of a room's devices: loopback, the pod's own, and the other end of that.
+/// The interface indexes in a sandbox: loopback, the pod's veth device, and its peer.
 const LOOPBACK: u32 = 1;
 const OWN: u32 = 100;
 const OTHER_END: u32 = 101;
 const UP: u32 = 0x1;
 const WITHOUT_ARP: u32 = 0x80;
-/// The largest packet. A longer datagram is lost.
+/// The MTU. Larger datagrams are dropped.
 const LARGEST_PACKET: u32 = 16 << 10;
 
-/// A protocol that has ports.
+/// A transport protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Transport {
-    /// Connections.
+    /// TCP.
     Tcp,
-    /// Datagrams.
+    /// UDP.
     Udp,
 }
 
 impl Transport {
-    /// Its number in the header of a packet.
+    /// Returns the IP protocol number.
     pub const fn number(self) -> u8 {
         match self {
             Self::Tcp => 6,
@@ -53,8 +53,8 @@ impl Transport {
     }
 }
 
-/// Gives the network of this thread two addresses of its own, and sends what is for any other one to a device that nobody
-/// has. Addresses of a cluster are in the loopback range, so only `127.0.0.0/16` stays local.
+/// Configures this thread's network namespace with the pod and relay addresses, and routes all other traffic to an
+/// unused veth peer. Cluster addresses are in the loopback range, so only `127.0.0.0/16` stays local.
 pub fn wire(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
     let socket = open(None)?;
     let ask = |kind, flags, body: Vec<u8>| exchange(&socket, kind, flags, &body, &mut |_| {});
@@ -68,17 +68,17 @@ pub fn wire(pod: Ipv4Addr, relay: Ipv4Addr) -> io::Result<()> {
     for (index, own, prefix) in [(LOOPBACK, Ipv4Addr::LOCALHOST, 16), (LOOPBACK, relay, 32), (OWN, pod, 32)] {
         ask(NEW_ADDRESS, CREATE, address(index, own, prefix))?;
     }
-    // To everywhere: in the main table, on the link, by this device and from this address.
+    // The default route: main table, link scope, through the pod's device, with the pod's address as the source.
     let route = vec![IPV4, 0, 0, 0, 254, 3, 253, 1, 0, 0, 0, 0];
     ask(NEW_ROUTE, CREATE, [route, attribute(4, &OWN.to_ne_bytes()), attribute(7, &pod.octets())].concat())
 }
 
-/// Opens a socket that tells of the sockets in the network of this thread.
+/// Opens a `sock_diag` socket for this thread's network namespace.
 pub fn directory() -> io::Result<OwnedFd> {
     open(Some(netlink::SOCK_DIAG))
 }
 
-/// Returns where somebody listens, or has a socket for datagrams: at one port, or at all of them for port 0.
+/// Returns the addresses of the listening TCP sockets or bound UDP sockets on `port`, or on all ports if `port` is 0.
 pub fn listeners(directory: impl AsFd, transport: Transport, port: u16) -> io::Result<Vec<SocketAddr>> {
     let states: u32 = if transport == Transport::Tcp { 1 << 10 } else { u32::MAX };
     let mut found = Vec::new();
@@ -100,7 +100,7 @@ fn bound_to(entry: &[u8]) -> Option<SocketAddr> {
     Some(SocketAddr::new(address, u16::from_be_bytes(field(entry, 4)?)))
 }
 
-/// Returns the bytes of a field that begins at an offset.
+/// Returns the `N` bytes at `offset`.
 pub fn field<const N: usize>(bytes: &[u8], offset: usize) -> Option<[u8; N]> {
     bytes.get(offset..)?.first_chunk().copied()
 }
@@ -109,7 +109,7 @@ fn open(protocol: Option<Protocol>) -> io::Result<OwnedFd> {
     Ok(rustix::net::socket_with(AddressFamily::NETLINK, SocketType::RAW, SocketFlags::CLOEXEC, protocol)?)
 }
 
-/// Sends a request, and passes each answer on until the last one.
+/// Sends a request and calls `each` for every response message.
 fn exchange(socket: impl AsFd, kind: u16, flags: u16, body: &[u8], each: &mut dyn FnMut(&[u8])) -> io::Result<()> {
     let length = u32::try_from(body.len().saturating_add(HEADER)).map_err(io::Error::other)?;
     let request = [&length.to_ne_bytes()[..], &kind.to_ne_bytes(), &flags.to_ne_bytes(), &[0; 8], body].concat();
@@ -138,7 +138,7 @@ fn attribute(kind: u16, value: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// `ifinfomsg`, which switches these flags on.
+/// Builds an `ifinfomsg` that sets `flags`.
 fn link(index: u32, flags: u32) -> Vec<u8> {
     [0, index, flags, flags].map(u32::to_ne_bytes).concat()
 }
@@ -148,7 +148,7 @@ fn device(index: u32, name: &str) -> Vec<u8> {
     [link(index, 0), attribute(NAME, name.as_bytes()), attribute(MTU, &LARGEST_PACKET.to_ne_bytes()), queues].concat()
 }
 
-/// `ifaddrmsg`, with the address as the local one and as that of the other side.
+/// Builds an `ifaddrmsg` that uses the address as both the local and the peer address.
 fn address(index: u32, own: Ipv4Addr, prefix: u8) -> Vec<u8> {
     let head = [[IPV4, prefix, 0, 0], index.to_ne_bytes()].concat();
     [head, attribute(2, &own.octets()), attribute(1, &own.octets())].concat()

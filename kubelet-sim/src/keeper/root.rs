@@ -1,5 +1,5 @@
-//! Builds the files of a container, and leaves those of the machine behind. The root is memory. What stands for the image is
-//! laid under it, so that a program may write anywhere and changes nothing of the machine.
+//! Builds the root file system of a container and detaches the host's. The root is a tmpfs, and the image directories
+//! are the lower layers of overlays, so a program can write anywhere without changing the host.
 
 use std::ffi::{CString, OsString};
 use std::fs::{self, File};
@@ -21,18 +21,19 @@ use super::room;
 use super::wire::{Root, Volume};
 use crate::catalogue::SYSTEM_DIRECTORIES;
 
-/// The most processes and threads of a container.
+/// The maximum number of processes and threads in a container.
 pub const PROCESSES: u64 = 1_024;
-/// The first Linux in which a process namespace has a highest number of its own. Before, it is that of the machine.
+/// The first Linux version in which `pid_max` is per PID namespace. In older versions, it applies to the whole host.
 const OWN_NUMBERS: (u32, u32) = (6, 14);
-/// The bytes that a container may write outside its volumes, and the files of that or of a volume in memory.
+/// The maximum number of bytes that a container may write outside its volumes, and the maximum number of inodes in each
+/// tmpfs.
 const OWN_BYTES: u64 = 256 << 20;
 const FILES: u64 = 100_000;
-/// The files that system programs need besides, and the devices of a container.
+/// Additional paths that system programs need, and the devices of a container.
 pub const NEEDED: [&str; 6] =
     ["/etc/ld.so.cache", "/etc/alternatives", "/etc/ssl/certs", "/etc/services", "/etc/protocols", "/nix/store"];
 pub const DEVICES: [&str; 6] = ["/dev/null", "/dev/zero", "/dev/full", "/dev/random", "/dev/urandom", "/dev/tty"];
-/// Each container has these folders and links.
+/// The directories and symbolic links that every container has.
 const FOLDERS: [&str; 7] = ["/dev", "/etc", "/root", "/run", "/sys", "/tmp", "/var/tmp"];
 const LINKS: [(&str, &str); 5] = [
     ("/var/run", "/run"),
@@ -41,22 +42,22 @@ const LINKS: [(&str, &str); 5] = [
     ("/dev/stdout", "/proc/self/fd/1"),
     ("/dev/stderr", "/proc/self/fd/2"),
 ];
-/// Parts of `/proc` by which root would change the machine.
+/// The parts of `/proc` through which root could modify the host.
 const KERNEL: [&str; 6] = ["/proc/sys", "/proc/sysrq-trigger", "/proc/irq", "/proc/bus", "/proc/fs", "/proc/acpi"];
 
-/// A file or a folder that is taken along from the machine, and its path in the container.
+/// A detached mount of a host file or directory, and its path in the container.
 struct Tree {
     mount: OwnedFd,
     at: PathBuf,
 }
 
-/// Moves this process from the mounts of its pod to a new root, which has this working folder.
+/// Moves this process from the pod's mount namespace into a new root that contains the working directory `dir`.
 pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
     for volume in &root.volumes {
-        keep_in_memory(volume).with_context(|| format!("making the volume at {}", volume.at))?;
+        keep_in_memory(volume).with_context(|| format!("creating the volume at {}", volume.at))?;
     }
-    room::unshare(UnshareFlags::NEWNS).context("making a mount namespace")?;
-    let (layers, links) = image(root.base.as_deref()).context("reading the folder of the image")?;
+    room::unshare(UnshareFlags::NEWNS).context("creating a mount namespace")?;
+    let (layers, links) = image(root.base.as_deref()).context("reading the image directory")?;
     let needed = NEEDED.iter().map(PathBuf::from).filter(|path| root.base.is_none() && path.exists());
     let given = needed.chain(root.given.iter().cloned()).map(|path| Tree::of(&path, path.clone()));
     let given = given.collect::<anyhow::Result<Vec<_>>>()?;
@@ -65,21 +66,21 @@ pub fn build(root: &Root, folder: &Path) -> anyhow::Result<()> {
     volumes.sort_by_key(|volume| volume.at.components().count());
     let targets: Vec<&Path> =
         given.iter().chain(&volumes).map(|tree| tree.at.as_path()).chain([folder, Path::new("/etc/hosts")]).collect();
-    move_in(&layers, &targets).context("making the root of the container")?;
+    move_in(&layers, &targets).context("creating the container's root file system")?;
     furnish(root, &links).context("writing the files of the container")?;
-    // A file may exist already, as a part of the image or of a folder that was given before.
+    // A file may already exist, as part of the image or of a directory that was mounted earlier.
     for tree in given.iter().filter(|tree| tree.at.is_dir() || !tree.at.exists()) {
         tree.attach().and_then(|()| protect(&tree.at))?;
     }
     protect_below(&layers.iter().chain(&given).map(|tree| tree.at.as_path()).collect::<Vec<_>>())?;
     for hidden in root.hidden.iter().filter(|hidden| hidden.is_dir() && hidden.is_absolute()) {
-        mount::mount("tmpfs", hidden, "tmpfs", MountFlags::RDONLY, None).context("hiding the cluster's folder")?;
+        mount::mount("tmpfs", hidden, "tmpfs", MountFlags::RDONLY, None).context("hiding the cluster directory")?;
     }
     volumes.iter().try_for_each(Tree::attach)?;
-    fs::create_dir_all(folder).with_context(|| format!("making {}", folder.display()))?;
+    fs::create_dir_all(folder).with_context(|| format!("creating {}", folder.display()))?;
     let read_only = root.volumes.iter().filter(|volume| volume.is_read_only).map(|volume| Path::new(&volume.at));
     let own = layers.iter().map(|layer| layer.at.as_path()).chain([Path::new("/")]).filter(|_| root.is_read_only);
-    // Devices can be written to all the same, and their owners and modes not be changed.
+    // On a read-only mount, devices remain writable but their owners and modes cannot be changed.
     DEVICES.iter().map(Path::new).chain(read_only).chain(own).try_for_each(protect)
 }
 
@@ -107,7 +108,8 @@ pub fn open_volume(volume: &Volume) -> io::Result<OwnedFd> {
     Ok(find(&path)?)
 }
 
-/// Mounts memory over the folder of a volume that is kept there, for all containers of the pod. Its files stay.
+/// Mounts a tmpfs over the directory of a memory-backed volume, for all containers of the pod. Existing files are
+/// copied into it.
 fn keep_in_memory(volume: &Volume) -> io::Result<()> {
     let Some(bytes) = volume.memory else { return Ok(()) };
     if is_mounted(&volume.folder)? {
@@ -138,10 +140,10 @@ fn in_memory(folder: &Path, bytes: u64, mode: &str) -> io::Result<()> {
     Ok(mount::mount("tmpfs", folder, "tmpfs", MountFlags::NOSUID | MountFlags::NODEV, options.as_c_str())?)
 }
 
-/// Links, each with its target.
+/// Symbolic links and their targets.
 type Links = Vec<(PathBuf, PathBuf)>;
 
-/// Returns the layers of an image, and the links beside them.
+/// Returns the layers of an image, and the top-level symbolic links.
 fn image(base: Option<&Path>) -> anyhow::Result<(Vec<Tree>, Links)> {
     if let Some(base) = base {
         return Ok((vec![Tree::of(base, "/".into())?], Links::new()));
@@ -156,9 +158,9 @@ fn image(base: Option<&Path>) -> anyhow::Result<(Vec<Tree>, Links)> {
     Ok((layers, links))
 }
 
-/// Makes a root with these layers, in which the targets can be made, and leaves the old one.
+/// Builds a root from `layers` in which the mount points `targets` can be created, and pivots into it.
 fn move_in(layers: &[Tree], targets: &[&Path]) -> anyhow::Result<()> {
-    // Any folder will do: all that is needed of the machine is open.
+    // Any directory works as the staging area, because everything needed from the host is already open.
     in_memory(Path::new("/dev"), OWN_BYTES, "755")?;
     std::env::set_current_dir("/dev")?;
     fs::create_dir("root")?;
@@ -181,14 +183,15 @@ fn move_in(layers: &[Tree], targets: &[&Path]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Mounts a part of the image for reading, and memory over it for writing.
+/// Mounts an image layer read-only, with a writable in-memory overlay.
 fn lay(layer: &Tree, targets: &[&Path]) -> anyhow::Result<()> {
     let within = |folder: &str, path: &Path| Path::new(folder).join(path.strip_prefix("/").unwrap_or(path));
     let [lower, upper, work] = ["root", "upper", "work"].map(|folder| within(folder, &layer.at));
     layer.attach_at(&lower)?;
     protect(&lower)?;
     fs::create_dir_all(&upper).and_then(|()| fs::create_dir_all(&work))?;
-    // An ordinary user may make nothing in the folders of root, but in folders of the same name that lie over them.
+    // An unprivileged user cannot create files in directories owned by root, unless the directories already exist in
+    // the upper layer.
     for target in targets.iter().filter(|target| target.starts_with(&layer.at)) {
         let way: Vec<&Path> = target.ancestors().skip(1).collect();
         let is_folder = |path: &&&Path| fs::symlink_metadata(within("root", path)).map_or(true, |found| found.is_dir());
@@ -196,12 +199,12 @@ fn lay(layer: &Tree, targets: &[&Path]) -> anyhow::Result<()> {
     }
     let [from, upper, work] = [&lower, &upper, &work].map(|path| path.display());
     let options = CString::new(format!("lowerdir={from},upperdir={upper},workdir={work},userxattr"))?;
-    // Some file systems cannot lie under an overlay. They can still be read.
+    // Some file systems cannot be the lower layer of an overlay. They remain readable.
     mount::mount("overlay", &lower, "overlay", MountFlags::empty(), options.as_c_str()).ok();
     Ok(())
 }
 
-/// Makes the folders, links and files that each container has.
+/// Creates the directories, links and files that every container has.
 fn furnish(root: &Root, links: &Links) -> io::Result<()> {
     links.iter().try_for_each(|(link, target)| symlink(target, link))?;
     for folder in FOLDERS.iter().map(Path::new).filter(|folder| !folder.exists()) {
@@ -219,14 +222,14 @@ fn furnish(root: &Root, links: &Links) -> io::Result<()> {
     let accounts = [("/etc/passwd", users), ("/etc/group", format!("root:x:0:\napp:x:{group}:\nnogroup:x:65534:\n"))];
     accounts.iter().filter(|(path, _)| !Path::new(path).exists()).try_for_each(|(path, text)| fs::write(path, text))?;
     for (path, text) in &root.texts {
-        // An image may have a link there.
+        // The image may have a symbolic link at this path.
         fs::remove_file(path).ok();
         fs::write(path, text)?;
     }
     Ok(())
 }
 
-/// Makes a mount read-only. It has to keep its other restrictions.
+/// Remounts a mount read-only. The kernel requires its other flags to be preserved.
 fn protect(path: &Path) -> anyhow::Result<()> {
     let has = rustix::fs::statvfs(path)?.f_flag;
     let kept = [(Has::NOSUID, MountFlags::NOSUID), (Has::NODEV, MountFlags::NODEV), (Has::NOEXEC, MountFlags::NOEXEC)];
@@ -235,14 +238,14 @@ fn protect(path: &Path) -> anyhow::Result<()> {
         .with_context(|| format!("making {} read-only", path.display()))
 }
 
-/// Makes the mounts read-only that have come along within these folders.
+/// Remounts the submounts below `dirs` read-only.
 fn protect_below(folders: &[&Path]) -> anyhow::Result<()> {
     let table = fs::read("/proc/self/mountinfo")?;
     for path in
         table.split(|byte| *byte == b'\n').filter_map(|line| line.split(|byte| *byte == b' ').nth(4)).map(unescaped)
     {
         let is_below = folders.iter().any(|folder| path.starts_with(folder)) && !folders.contains(&path.as_path());
-        // One that is covered by another is out of reach.
+        // Skip mounts that are hidden by another mount.
         if is_below && !path.starts_with("/proc") && is_mounted(&path).unwrap_or(false) {
             protect(&path)?;
         }
@@ -250,7 +253,7 @@ fn protect_below(folders: &[&Path]) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Reads a path of the table of mounts, where `\040` is a blank.
+/// Decodes a path from `mountinfo`, where `\040` is a space.
 fn unescaped(text: &[u8]) -> PathBuf {
     let mut parts = text.split(|byte| *byte == b'\\');
     let mut bytes = parts.next().unwrap_or_default().to_vec();

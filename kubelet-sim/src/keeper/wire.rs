@@ -1,5 +1,5 @@
-//! The messages between a runtime, its keeper and a process that is about to become a program. They are JSON on Unix sockets
-//! and not gRPC, since open files travel with them.
+//! The messages between the runtime, its supervisor and a process that is about to execute a program. They are JSON
+//! over Unix sockets instead of gRPC, because they carry file descriptors.
 
 use std::io::{self, IoSlice, IoSliceMut, Read, Write};
 use std::mem::MaybeUninit;
@@ -14,123 +14,124 @@ use rustix::net::{
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-/// The most files that one message carries.
+/// The maximum number of file descriptors in one message.
 pub const FILES: usize = 8;
-/// The longest message. Linux takes less for the arguments and variables of a program.
+/// The maximum message size. It exceeds the Linux limit for a program's arguments and environment.
 const LONGEST: u32 = 16 << 20;
 
-/// A request to the keeper, on a socket of its own.
+/// A request to the supervisor. Each request uses its own socket.
 #[derive(Debug, Serialize, Deserialize)]
 pub enum Request {
-    /// Make a room. The answer carries its files.
+    /// Create a sandbox. The response carries its descriptors.
     Room(RoomPlan),
-    /// Open as many TCP sockets as a message carries, in the network that comes with the request.
+    /// Open [`MAX_FDS`] TCP sockets in the network namespace attached to the request.
     Sockets,
-    /// Start a process that reads a [`Launch`] from the socket that comes with the request. The answer has its number and
-    /// a handle for signals. Its exit code follows.
+    /// Start a process that reads a [`Launch`] from the socket attached to the request. The response carries the PID
+    /// and a pidfd. The exit code is sent later.
     Start(Numbering),
 }
 
-/// The namespaces of a pod.
+/// The settings of a pod sandbox.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct RoomPlan {
     /// The address of the pod.
     pub address: Ipv4Addr,
-    /// The name of its host.
+    /// The host name.
     pub host_name: String,
-    /// Kernel parameters, with their values.
+    /// The names and values of the sysctls to set.
     pub sysctls: Vec<(String, String)>,
 }
 
-/// The processes that a new one sees.
+/// The PID namespace of a new process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Numbering {
-    /// Those of the machine.
+    /// The host's namespace.
     Host,
-    /// Its own: it is process 1.
+    /// A new namespace, in which the process is PID 1.
     Own,
-    /// Those of the process whose handle comes with the request.
+    /// The namespace of the process whose pidfd is attached to the request.
     Shared,
 }
 
-/// The orders of a process. Its three streams come with them, and then the files of its place.
+/// The launch spec of a process. The message carries the three standard streams, followed by the descriptors that its
+/// [`Isolation`] requires.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Launch {
-    /// The program and its arguments. Without any, the process ends as soon as it has its place.
+    /// The program and its arguments. If empty, the process exits as soon as its isolation is set up.
     pub words: Vec<String>,
-    /// All of its variables.
+    /// The complete environment.
     pub environment: Vec<(String, String)>,
-    /// Its working folder.
+    /// The working directory.
     pub folder: PathBuf,
-    /// Whether its streams are a terminal.
+    /// Whether the standard streams are a terminal.
     pub is_terminal: bool,
-    /// Where it runs.
+    /// How the process is isolated.
     pub place: Place,
 }
 
-/// Where a program runs.
+/// How a program is isolated from the host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub enum Place {
-    /// On the machine, with all of the user's rights.
+    /// On the host, with all of the user's privileges.
     Plain,
-    /// On the machine, under Landlock.
+    /// On the host, restricted by Landlock.
     Landlock(FileAccess),
-    /// In a new container. The namespaces of its room come with the orders.
+    /// In a new container. The sandbox's namespaces are attached to the launch spec.
     New(Root),
-    /// In the container of the process whose handle comes with the orders.
+    /// In the container of the process whose pidfd is attached to the launch spec.
     Beside,
 }
 
-/// The files that a program under Landlock may use, besides those of the system.
+/// The files that a program under Landlock may use, in addition to the system files.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct FileAccess {
-    /// Files and directories that it may read and execute.
+    /// The files and directories that the program may read and execute.
     pub readable: Vec<PathBuf>,
-    /// Canonical paths of directories whose files it must not read, even inside a readable directory.
+    /// The canonical paths of directories that the program must not read, even inside a readable directory.
     pub hidden: Vec<PathBuf>,
-    /// Its own directories.
+    /// The directories that the program may write to.
     pub writable: Vec<PathBuf>,
-    /// Its volumes.
+    /// The volumes of the container.
     pub volumes: Vec<Volume>,
 }
 
-/// The files of a container, and its user.
+/// The root file system and user of a container.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct Root {
-    /// The folder that stands for an image; `None` for the programs and libraries of the machine.
+    /// The image's root directory, or `None` to use the host's programs and libraries.
     pub base: Option<PathBuf>,
-    /// Files and folders of the machine that it may read, at their own paths.
+    /// The host files and directories that are mounted read-only, at their host paths.
     pub given: Vec<PathBuf>,
-    /// Directories that it must not see, even inside a given one.
+    /// The directories to hide, even inside one of `host_paths`.
     pub hidden: Vec<PathBuf>,
-    /// Its volumes.
+    /// The volumes of the container.
     pub volumes: Vec<Volume>,
-    /// Files to write, with their texts.
+    /// The paths and contents of files to write.
     pub texts: Vec<(String, String)>,
-    /// Whether it may write only to its volumes.
+    /// Whether only the volumes are writable.
     pub is_read_only: bool,
-    /// Its user and its group.
+    /// The user ID and group ID.
     pub user: (u32, u32),
 }
 
-/// A folder of the cluster, as a container mounts it.
+/// A volume mount of a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Volume {
-    /// The folder.
+    /// The volume's directory on the host.
     pub folder: PathBuf,
-    /// The folder or the file in it that is mounted; empty for all of it.
+    /// The path inside the volume to mount, or empty for the whole volume.
     pub inside: String,
-    /// Whether that is a file if it has to be made.
+    /// Whether a missing `sub_path` is created as a file instead of a directory.
     pub is_file: bool,
-    /// The path in the container.
+    /// The mount path in the container.
     pub at: String,
-    /// Whether the container may not write to it.
+    /// Whether the mount is read-only.
     pub is_read_only: bool,
-    /// Its size in bytes, if it is kept in memory.
+    /// The size in bytes, if the volume is memory-backed.
     pub memory: Option<u64>,
 }
 
-/// Sends a message with open files.
+/// Sends a message with file descriptors.
 pub fn send(mut socket: &UnixStream, message: &impl Serialize, files: &[BorrowedFd<'_>]) -> io::Result<()> {
     let body = serde_json::to_vec(message)?;
     let length = u32::try_from(body.len()).map_err(io::Error::other)?.to_ne_bytes();
@@ -144,14 +145,14 @@ pub fn send(mut socket: &UnixStream, message: &impl Serialize, files: &[Borrowed
     socket.write_all(&body)
 }
 
-/// Waits for a message and its files.
+/// Receives a message and its file descriptors.
 pub fn receive<T: DeserializeOwned>(socket: &UnixStream) -> io::Result<(T, Vec<OwnedFd>)> {
     let mut length = [0; 4];
     let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(FILES))];
     let mut control = RecvAncillaryBuffer::new(&mut space);
     let (mut head, flags) = ([IoSliceMut::new(&mut length)], RecvFlags::CMSG_CLOEXEC | RecvFlags::WAITALL);
     if rustix::io::retry_on_intr(|| rustix::net::recvmsg(socket, &mut head, &mut control, flags))?.bytes == 0 {
-        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the other process has ended"));
+        return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "the other process has exited"));
     }
     let mut files = Vec::new();
     for message in control.drain() {
@@ -172,7 +173,7 @@ pub fn answer<T: Serialize>(socket: &UnixStream, result: anyhow::Result<(T, Vec<
     }
 }
 
-/// Waits for the result of a request, which has so many files.
+/// Receives the result of a request, which must carry `N` file descriptors.
 pub fn answered<T: DeserializeOwned, const N: usize>(socket: &UnixStream) -> io::Result<(T, [OwnedFd; N])> {
     let (result, files): (Result<T, String>, _) = receive(socket)?;
     let value = result.map_err(io::Error::other)?;

@@ -8,8 +8,8 @@ use squall_proto::squall::cri::v1 as cri;
 
 use super::ContainerView;
 
-/// Returns the wait after the newest attempt has ended. Kubernetes: the first restart is immediate, then the wait
-/// doubles up to a limit. It starts again after a run twice as long as the limit, and for a different image.
+/// Returns the restart delay after the latest attempt has exited. As in Kubernetes, the first restart is immediate and
+/// the delay then doubles up to a limit. The delay resets after a run of twice the limit, or when the image changes.
 pub fn restart_wait(view: &ContainerView, timing: &Timing) -> Duration {
     let Some(newest) = &view.current else { return Duration::ZERO };
     let attempts = std::iter::once(newest).chain(view.ended.iter().rev());
@@ -18,7 +18,7 @@ pub fn restart_wait(view: &ContainerView, timing: &Timing) -> Duration {
     doubled(in_a_row.count().max(1), timing)
 }
 
-/// Returns the wait before a pull is retried after this many consecutive failures.
+/// Returns the retry delay after `failures` consecutive pull failures.
 #[must_use]
 pub fn pull_wait(failures: u32, timing: &Timing) -> Duration {
     doubled(usize::try_from(failures).unwrap_or(usize::MAX).saturating_add(1), timing)
@@ -37,13 +37,13 @@ fn ran(attempt: &cri::Container) -> Duration {
     Duration::from_nanos(u64::try_from(finished.saturating_sub(attempt.started_at)).unwrap_or(0))
 }
 
-/// Returns when an attempt ended.
+/// Returns the time at which an attempt exited.
 pub fn finished_at(ended: &cri::Container) -> Timestamp {
     let nanos = ended.exit.as_ref().map_or(0, |exit| exit.finished_at);
     Timestamp::from_nanosecond(nanos.into()).unwrap_or_default()
 }
 
-/// Adds a wait to a time, without overflow.
+/// Adds a duration to a timestamp, saturating on overflow.
 pub fn after(time: Timestamp, wait: Duration) -> Timestamp {
     let wait = SignedDuration::try_from(wait).unwrap_or(SignedDuration::MAX);
     time.checked_add(wait).unwrap_or(Timestamp::MAX)

@@ -11,18 +11,18 @@ use super::backoff::{after, finished_at, restart_wait};
 use super::status::{running, terminated};
 use super::{Action, Busy, Failure, Image, Look, PodEvent, Role};
 
-/// Seconds for which the status shows a pull's error before it shows the back-off.
+/// How long the status shows a pull error before it shows the back-off, in seconds.
 const ERROR_SECONDS: i64 = 2;
 
-/// The reason of a container that waits for its restart.
+/// The waiting reason of a container in restart back-off.
 const CRASH_LOOP: &str = "CrashLoopBackOff";
 
-/// Reason and message of a container that starts again because its whole pod does.
+/// The waiting reason and message of a container while all containers of its pod restart.
 const RESTARTING_ALL: (&str, &str) =
     ("RestartingAllContainers", "The container is removed because RestartAllContainers in place");
 
 impl Look<'_> {
-    /// Returns the state of a container, and adds the action that it needs.
+    /// Returns the state of a container, and plans the action that it needs.
     pub fn state(&mut self, index: usize) -> ContainerState {
         let (role, _, view) = self.slots[index];
         let current = view.current.as_ref();
@@ -54,7 +54,8 @@ impl Look<'_> {
         }
     }
 
-    /// Whether the start of a container is under way. Kubernetes: the status shows nothing of it until it is complete.
+    /// Returns whether a container is being started. As in Kubernetes, the status does not change until the start is
+    /// complete.
     fn is_starting(&self, index: usize) -> bool {
         self.slots[index].2.is_starting() && !self.is_ending()
     }
@@ -66,13 +67,14 @@ impl Look<'_> {
         view.current.iter().chain(view.ended.iter().rev()).skip(usize::from(hidden))
     }
 
-    /// Whether a container may start: init containers start one after the other, then all others.
+    /// Returns whether a container may start. Init containers start in order, followed by all other containers.
     fn may_begin(&self, index: usize) -> bool {
         self.slots[index].0 == Role::Ephemeral
             || !self.has_failed_to_initialize() && (0..index).all(|earlier| self.is_initialized(earlier))
     }
 
-    /// Whether the init containers have completed. After the loss of a node they run again, before the others do.
+    /// Returns whether the init containers have completed. After a node restart, they run again before the other
+    /// containers.
     fn has_run_init_containers(&self) -> bool {
         let mut init = (0..self.slots.len()).filter(|index| self.slots[*index].0 == Role::Init);
         init.all(|index| self.is_initialized(index))
@@ -101,13 +103,14 @@ impl Look<'_> {
         }
     }
 
-    /// Whether no container of the pod is being pulled or started. Kubernetes: `SyncPod` starts one after the other.
+    /// Returns whether no container of the pod is being pulled or started. Kubernetes' `SyncPod` starts containers one
+    /// at a time.
     fn is_idle(&self) -> bool {
         let starts = |action: &Action| matches!(action, Action::Pull(_) | Action::Start(..));
         self.slots.iter().all(|(_, _, view)| view.busy == Busy::No) && !self.actions.iter().any(starts)
     }
 
-    /// Returns the state of a container until it has started: that of before.
+    /// Returns the state to show until a container has started, which is its previous state.
     fn before_start(&self, index: usize) -> ContainerState {
         let view = self.slots[index].2;
         let Some(last) = self.attempts(index).next() else {
@@ -136,7 +139,7 @@ impl Look<'_> {
         waiting(CRASH_LOOP, &format!("back-off {text} restarting failed container={name} pod={pod}"))
     }
 
-    /// Kubernetes shows the error first, and after a while the back-off.
+    /// Returns the state after a failed pull. Like Kubernetes, shows the error first and the back-off after a while.
     fn pull_failed(&mut self, index: usize, failure: &Failure) -> ContainerState {
         let until = after(failure.since, self.timing.seconds(ERROR_SECONDS)).min(failure.retry_at);
         if self.now < failure.retry_at {
@@ -157,12 +160,12 @@ impl Look<'_> {
         waiting("ImagePullBackOff", &format!("Back-off pulling image {image:?}: ErrImagePull: {}", failure.message))
     }
 
-    /// Returns a container's part of the pod's status as it was last written.
+    /// Returns the container's status as it was last written.
     fn shown(&self, index: usize) -> Option<&ContainerStatus> {
         super::statuses(self.pod).find(|status| status.name == self.slots[index].1.name)
     }
 
-    /// Whether the status already shows that the container waits for this reason.
+    /// Returns whether the stored status already shows the container as waiting for `reason`.
     fn shows(&self, index: usize, reason: &str) -> bool {
         let waiting = self.shown(index).and_then(|status| status.state.waiting.as_ref());
         waiting.is_some_and(|waiting| waiting.reason == reason)

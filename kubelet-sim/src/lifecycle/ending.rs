@@ -1,5 +1,5 @@
-//! How a container ends: its preStop hook runs, it waits for its turn, and then it is told to end within what is left of
-//! its grace period (Kubernetes: `killContainer`, `terminationOrdering`).
+//! Container termination: the preStop hook runs, the container waits for its turn, and it is then signalled with the
+//! remaining grace period (Kubernetes: `killContainer`, `terminationOrdering`).
 
 use std::time::Duration;
 
@@ -12,46 +12,46 @@ use squall_proto::squall::cri::v1 as cri;
 use super::backoff::after;
 use super::{Action, Busy, Look, PodEvent, ProbeKind, Role, Unhealthy};
 
-/// The least time, in seconds, that a container gets to end.
+/// The minimum time that a container gets to exit, in seconds.
 const LEAST_SECONDS: i64 = 2;
 
-/// The end of a container.
+/// The progress of a container's termination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Ending {
-    /// How far it has come.
+    /// The current stage.
     pub stage: Stage,
-    /// When its grace period began.
+    /// The start of the grace period.
     pub since: Timestamp,
-    /// Its grace period, for all stages together.
+    /// The grace period for all stages together.
     pub grace: Duration,
 }
 
-/// A stage in the end of a container.
+/// A stage of container termination.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// Its preStop hook runs.
+    /// The preStop hook is running.
     PreStop,
-    /// It waits until the containers that end before it have ended, or the grace period is over.
+    /// The container is waiting until the containers that stop before it have exited, or the grace period expires.
     Waiting,
-    /// It was told to end, and is killed after the rest of its grace period.
+    /// The container has been signalled, and is killed when the grace period expires.
     Signalled,
 }
 
 impl Ending {
-    /// Returns how long a container that is told to end now may take.
+    /// Returns how long a container that is signalled at `now` may take to exit.
     #[must_use]
     pub fn allowance(&self, timing: &Timing, now: Timestamp) -> Duration {
         self.left(now).max(timing.seconds(LEAST_SECONDS))
     }
 
     fn left(&self, now: Timestamp) -> Duration {
-        // A clock that was set back makes no container live longer.
+        // A clock that was set back must not extend the grace period.
         timing::left(self.grace, self.since, now).min(self.grace)
     }
 }
 
 impl Look<'_> {
-    /// Takes the end of a running container further, if it has to end.
+    /// Advances the termination of a running container, if it must stop.
     pub fn end_if_needed(&mut self, index: usize, current: &cri::Container) {
         let Some((seconds, message)) = self.reason_to_end(index, current) else { return };
         let before = self.slots[index].2.ending;
@@ -68,7 +68,7 @@ impl Look<'_> {
         }
     }
 
-    /// Returns the grace period in seconds and the event of a container that has to end.
+    /// Returns the grace period in seconds and the event message if a container must stop.
     fn reason_to_end(&self, index: usize, current: &cri::Container) -> Option<(i64, String)> {
         let (role, container, view) = self.slots[index];
         let name = &container.name;
@@ -101,7 +101,7 @@ impl Look<'_> {
         }
     }
 
-    /// Returns the stage that the end of a container has reached now. A shorter grace period replaces the one before.
+    /// Returns the current termination stage of a container. A shorter grace period replaces the previous one.
     fn next_stage(&self, index: usize, grace: Duration) -> Ending {
         let (_, container, view) = self.slots[index];
         let hook = container.lifecycle.as_ref().and_then(|lifecycle| lifecycle.pre_stop.as_ref());
@@ -122,8 +122,8 @@ impl Look<'_> {
         Ending { stage, ..ending }
     }
 
-    /// Whether no other container ends before this one. When a pod ends, its sidecars end after the application, in the
-    /// reverse of the order in which they started.
+    /// Returns whether no other container must stop first. When a pod terminates, its sidecars stop after the main
+    /// containers, in reverse start order.
     fn is_its_turn(&self, index: usize) -> bool {
         let is_alone = !self.is_ending() && !self.is_over();
         let mut later = self
@@ -144,9 +144,9 @@ mod tests {
     use super::*;
     use crate::lifecycle::tests::{at, attempt, deleted, pod_of, with};
 
-    /// Plays the end of a deleted pod with two sidecars, `a` and `b`, from second 100 on. Each container has a preStop hook of
-    /// so many seconds, and ends so many seconds after it was told to, or is killed. Returns the seconds of all signals and
-    /// ends, in order.
+    /// Simulates the termination of a deleted pod with the sidecars `a` and `b`, starting at second 100. Each container
+    /// is given as its name, the duration of its preStop hook, and the time it takes to exit after the signal unless it
+    /// is killed. Returns the times of all signals and exits, in order.
     fn end_of(containers: [(&str, i64, i64); 3], grace: i64) -> Vec<String> {
         let container = |(name, hook, _): (&str, i64, i64), policy: Option<&str>| {
             let hook = if hook > 0 { json!({"preStop": {"sleep": {"seconds": hook}}}) } else { json!(null) };
@@ -162,7 +162,7 @@ mod tests {
             for (index, (name, hook, _)) in containers.into_iter().enumerate() {
                 if ends[index] == second {
                     views[index].current = Some(attempt(0, Some((0, second))));
-                    log.push(format!("{name} ended {}", second - 100));
+                    log.push(format!("{name} exited {}", second - 100));
                 }
                 if let Some(ending) = views[index].ending.as_mut().filter(|ending| ending.stage == Stage::PreStop)
                     && second - 100 == hook
@@ -178,11 +178,11 @@ mod tests {
                     let now = Timestamp::from_second(second).unwrap();
                     let allowed = ending.allowance(&Timing::KUBERNETES, now).as_secs();
                     ends[index] = second + takes.min(i64::try_from(allowed).unwrap());
-                    log.push(format!("{name} told {}", second - 100));
+                    log.push(format!("{name} signalled {}", second - 100));
                 }
             }
         }
-        panic!("it never ended: {log:?}");
+        panic!("the pod never terminated: {log:?}");
     }
 
     #[test]
@@ -192,28 +192,28 @@ mod tests {
             (
                 [("a", 0, 1), ("b", 0, 2), ("main", 0, 3)],
                 30,
-                &["main told 0", "main ended 3", "b told 3", "b ended 5", "a told 5", "a ended 6"][..],
+                &["main signalled 0", "main exited 3", "b signalled 3", "b exited 5", "a signalled 5", "a exited 6"][..],
             ),
-            // A container that ignores the signal is killed after the grace period; the others then have two seconds.
+            // A container that ignores the signal is killed after the grace period. The others then get two seconds.
             (
                 [("a", 0, never), ("b", 0, never), ("main", 0, never)],
                 30,
-                &["main told 0", "main ended 30", "a told 30", "b told 30", "a ended 32", "b ended 32"],
+                &["main signalled 0", "main exited 30", "a signalled 30", "b signalled 30", "a exited 32", "b exited 32"],
             ),
             (
                 [("a", 0, 1), ("b", 0, never), ("main", 0, 10)],
                 30,
-                &["main told 0", "main ended 10", "b told 10", "b ended 30", "a told 30", "a ended 31"],
+                &["main signalled 0", "main exited 10", "b signalled 10", "b exited 30", "a signalled 30", "a exited 31"],
             ),
-            // All hooks begin at once.
+            // All hooks start at the same time.
             (
                 [("a", 4, 1), ("b", 8, 1), ("main", 5, 1)],
                 30,
-                &["main told 5", "main ended 6", "b told 8", "b ended 9", "a told 9", "a ended 10"],
+                &["main signalled 5", "main exited 6", "b signalled 8", "b exited 9", "a signalled 9", "a exited 10"],
             ),
-            // A hook that takes too long takes the container's time.
-            ([("a", 0, 1), ("b", 0, 1), ("main", 60, never)], 10, &["a told 10", "b told 10", "main told 10"]),
-            ([("a", 9, 1), ("b", 9, 1), ("main", 9, 1)], 0, &["a told 0", "b told 0", "main told 0"]),
+            // A slow hook uses up the container's grace period.
+            ([("a", 0, 1), ("b", 0, 1), ("main", 60, never)], 10, &["a signalled 10", "b signalled 10", "main signalled 10"]),
+            ([("a", 9, 1), ("b", 9, 1), ("main", 9, 1)], 0, &["a signalled 0", "b signalled 0", "main signalled 0"]),
         ] {
             let log = end_of(containers, grace);
             assert_eq!(log.iter().take(expected.len()).collect::<Vec<_>>(), expected, "{containers:?} {grace}");

@@ -1,9 +1,9 @@
-//! Decides the next actions for a pod's containers and computes its status: a pure function of the pod, the runtime's
-//! containers and the results of the probes.
+//! Decides the next actions for a pod's containers and computes the pod status. This is a pure function of the pod, the
+//! runtime's containers and the probe results.
 //!
-//! `views` folds reports of actions and probes into the known state of the containers. `container` decides for one
-//! container, `restart` whether it starts again, `backoff` when, and `ending` how it ends. `status` builds the pod's
-//! status.
+//! `views` folds action and probe results into the known state of the containers. `container` plans for one container,
+//! `restart` decides whether it restarts, `backoff` decides when, and `termination` decides how it stops. `status`
+//! builds the pod status.
 
 mod backoff;
 mod container;
@@ -28,11 +28,11 @@ pub use ending::{Ending, Stage};
 pub use views::{ProbeReport, ReadinessRule, Views};
 pub use views::{Problem, PullFailure, StartProblem};
 
-/// Number of earlier attempts to remember for each container: the back-off reaches its maximum well before.
+/// The number of previous attempts to keep per container. The back-off reaches its maximum with fewer.
 const REMEMBERED: usize = 12;
 
-/// How long a deleted pod stays after its last container has ended, in seconds. A real kubelet then takes down its network,
-/// its volumes and its cgroup.
+/// How long a deleted pod remains after its last container has exited, in seconds. A real kubelet uses this time to
+/// tear down the pod's network, volumes and cgroup.
 const TEARDOWN_SECONDS: i64 = 2;
 
 /// Reason and message for a pod that exceeds its `activeDeadlineSeconds`.
@@ -41,38 +41,38 @@ const DEADLINE: (&str, &str) = ("DeadlineExceeded", "Pod was active on the node 
 /// The known state of a container of a pod.
 #[derive(Debug, Clone, Default)]
 pub struct ContainerView {
-    /// Whether its image is present for the next start.
+    /// Whether the image is present for the next start.
     pub image: Image,
-    /// The id of the image that it was last started with.
+    /// The ID of the image that the container was last started with.
     pub image_id: String,
-    /// Its newest attempt, running or ended.
+    /// The latest attempt, running or exited.
     pub current: Option<cri::Container>,
-    /// The earlier attempts, all ended, oldest first.
+    /// The previous attempts, all exited, oldest first.
     pub ended: Vec<cri::Container>,
-    /// The step of its start that is under way.
+    /// The start step that is in progress.
     pub busy: Busy,
-    /// How far its end has come; `None` if it does not have to end.
+    /// The progress of the termination, or `None` if the container is not terminating.
     pub ending: Option<Ending>,
-    /// Whether its startup probe has succeeded; true without one.
+    /// Whether the startup probe has succeeded, or true if there is none.
     pub started: bool,
-    /// Whether its readiness probe succeeds; true without one.
+    /// Whether the readiness probe is succeeding, or true if there is none.
     pub ready: bool,
-    /// Why the kubelet has to end it, if so.
+    /// The reason why the kubelet must stop the container, if any.
     pub unhealthy: Option<Unhealthy>,
-    /// Why it could not be started, if so.
+    /// The reason why the container could not be started, if any.
     pub start_failure: Option<Failure>,
-    /// Why its last postStart hook failed; `None` once one has succeeded.
+    /// The error of the last postStart hook, or `None` once a hook has succeeded.
     pub hook_failure: Option<String>,
 }
 
 impl ContainerView {
-    /// Whether the newest attempt is running.
+    /// Returns whether the latest attempt is running.
     #[must_use]
     pub fn is_running(&self) -> bool {
         self.current.as_ref().is_some_and(|container| container.exit.is_none())
     }
 
-    /// Whether its start has begun and is not complete.
+    /// Returns whether a start is in progress, including the postStart hook.
     #[must_use]
     pub fn is_starting(&self) -> bool {
         matches!(self.busy, Busy::Starting | Busy::PostStart)
@@ -84,7 +84,7 @@ impl ContainerView {
         self.current = Some(container);
     }
 
-    /// Makes the newest attempt an earlier one, so that the container starts as if it had never run.
+    /// Moves the current attempt to the history, so the container starts as if it had never run.
     pub fn forget(&mut self) {
         self.ended.extend(self.current.take());
         let surplus = self.ended.len().saturating_sub(REMEMBERED);
@@ -96,40 +96,40 @@ impl ContainerView {
     }
 }
 
-/// The step of a container's start that is under way.
+/// The step of a container's start that is in progress.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Busy {
-    /// Nothing.
+    /// No start is in progress.
     #[default]
     No,
-    /// Its image has been requested.
+    /// The image is being pulled.
     Pulling,
-    /// The runtime has been asked to start it.
+    /// The runtime has been asked to start the container.
     Starting,
-    /// It runs, and so does its postStart hook. Kubernetes: the hook is a part of the start.
+    /// The postStart hook is running. As in Kubernetes, the hook is part of the start.
     PostStart,
 }
 
 /// Whether an image is present on the node.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum Image {
-    /// It has not been requested since the last start.
+    /// The image has not been requested since the last start.
     #[default]
     Unknown,
-    /// It is present.
+    /// The image is present.
     Present,
-    /// It could not be obtained.
+    /// The image could not be pulled.
     Failed(Failure),
 }
 
 /// A failed pull or start that will be retried.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Failure {
-    /// The reason in the container's waiting state: `ErrImagePull`.
+    /// The reason in the container's waiting state, such as `ErrImagePull`.
     pub reason: &'static str,
     /// The message in the container's waiting state.
     pub message: String,
-    /// When it failed.
+    /// The time of the failure.
     pub since: Timestamp,
     /// When to retry.
     pub retry_at: Timestamp,
@@ -148,32 +148,32 @@ pub enum ProbeKind {
     Startup,
 }
 
-/// Why a running container has to end, though its pod goes on.
+/// The reason why a running container must be stopped although its pod keeps running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unhealthy {
     /// A liveness or startup probe has reached its failure threshold.
     Probe {
         /// The kind of the failed probe.
         kind: ProbeKind,
-        /// The probe's own grace period in seconds; `None` for that of the pod.
+        /// The probe's grace period in seconds, or `None` to use the pod's.
         grace_seconds: Option<i64>,
     },
-    /// Its postStart hook has failed.
+    /// The postStart hook has failed.
     PostStart,
 }
 
 /// An action for a container, identified by its index in [`all_containers`], or for the pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
-    /// Get its image.
+    /// Pull the container's image.
     Pull(usize),
-    /// Start it. The second number is the attempt, counted from 0.
+    /// Start the container. The second field is the attempt number, starting at 0.
     Start(usize, i32),
-    /// Take its end to this stage.
+    /// Advance the container's termination to this stage.
     End(usize, Ending),
-    /// Start all containers as if none had run: one of them has ended with an exit code that asks for it.
+    /// Restart all containers as if none had run, because an exit code matched a `RestartAllContainers` rule.
     Restart,
-    /// Forget the pod, because all its containers have ended.
+    /// Remove the pod, because all of its containers have exited.
     Finish,
 }
 
@@ -184,9 +184,9 @@ pub struct PodEvent {
     pub container: Option<usize>,
     /// Normal or Warning.
     pub event_type: EventType,
-    /// One word in CamelCase: `BackOff`.
+    /// The reason in CamelCase, such as `BackOff`.
     pub reason: &'static str,
-    /// A sentence for users.
+    /// The human-readable message.
     pub message: String,
 }
 
@@ -221,11 +221,11 @@ pub enum Role {
     Sidecar,
     /// Part of the application.
     Main,
-    /// Added to a running pod to look at it. It runs once, and nothing of the pod depends on it.
+    /// Added to a running pod for debugging. It runs once and does not affect the pod's phase or readiness.
     Ephemeral,
 }
 
-/// Returns a pod whose ephemeral containers are among its containers too, as [`all_containers`] expects it.
+/// Appends the pod's ephemeral containers to `spec.containers`, as [`all_containers`] expects.
 #[must_use]
 pub fn with_ephemeral(mut pod: Arc<Pod>) -> Arc<Pod> {
     if !pod.spec.ephemeral_containers.is_empty() {
@@ -253,7 +253,7 @@ pub fn all_containers(pod: &Pod) -> impl Iterator<Item = (Role, &Container)> {
     init.chain(roles.zip(&pod.spec.containers))
 }
 
-/// A decision about a pod while it is being made.
+/// The working state of one [`decide`] call.
 struct Look<'a> {
     pod: &'a Pod,
     slots: Vec<(Role, &'a Container, &'a ContainerView)>,
@@ -266,7 +266,8 @@ struct Look<'a> {
     wake_at: Option<Timestamp>,
 }
 
-/// Decides what a pod needs now. There is one view for each of [`all_containers`].
+/// Decides the next actions for a pod and computes its status. `views` has one entry for each item of
+/// [`all_containers`].
 #[must_use]
 pub fn decide(
     pod: &Pod,
@@ -296,21 +297,22 @@ impl Look<'_> {
         self.pod.metadata.deletion_timestamp.is_some()
     }
 
-    /// Whether no container runs or is about to.
+    /// Returns whether no container is running or starting.
     fn has_ended(&self) -> bool {
         self.slots.iter().all(|(_, _, view)| !view.is_running() && view.busy != Busy::Starting)
     }
 
-    /// Whether its containers have to end and no more may start. Kubernetes: what has succeeded or failed is final.
+    /// Returns whether the pod's containers must stop and no more may start. As in Kubernetes, `Succeeded` and `Failed`
+    /// are final.
     fn is_ending(&self) -> bool {
         self.expired || self.is_deleted() || is_pod_terminal(self.pod)
     }
 
-    /// Forgets a deleted pod whose containers have ended, once its teardown is over.
+    /// Removes a deleted pod whose containers have exited, once the teardown time has passed.
     fn tear_down(&mut self) {
         let exits = self.slots.iter().filter_map(|(_, _, view)| view.current.as_ref()?.exit.as_ref());
         let ended = exits.filter_map(|exit| Timestamp::from_nanosecond(exit.finished_at.into()).ok()).max();
-        // A clock that was set back keeps no pod.
+        // Ignore exit times in the future, so a clock that was set back does not delay the removal.
         let due = ended.filter(|ended| *ended <= self.now);
         let due = due.map(|ended| backoff::after(ended, self.timing.seconds(TEARDOWN_SECONDS)));
         self.actions.clear();
@@ -339,7 +341,7 @@ impl Look<'_> {
         self.wake_at = Some(self.wake_at.map_or(at, |earlier| earlier.min(at)));
     }
 
-    /// Whether the containers after this one may start.
+    /// Returns whether the containers after the one at `index` may start.
     fn is_initialized(&self, index: usize) -> bool {
         let (role, _, view) = &self.slots[index];
         match role {
@@ -349,7 +351,7 @@ impl Look<'_> {
         }
     }
 
-    /// Whether an init container has failed permanently, so that the application never starts.
+    /// Returns whether an init container has failed permanently, so the main containers never start.
     fn has_failed_to_initialize(&self) -> bool {
         self.slots.iter().enumerate().any(|(index, (role, _, view))| {
             let ended =
@@ -358,7 +360,7 @@ impl Look<'_> {
         })
     }
 
-    /// Whether the application has ended permanently, so that the sidecars can end too.
+    /// Returns whether the main containers have finished permanently, so the sidecars can stop too.
     fn is_over(&self) -> bool {
         let mut mains = self.slots.iter().enumerate().filter(|(_, (role, _, _))| *role == Role::Main);
         self.has_failed_to_initialize()

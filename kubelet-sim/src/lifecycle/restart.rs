@@ -1,15 +1,15 @@
-//! Whether a container starts again after it has ended: by the first of its own rules that matches, else by its own
-//! policy, else by that of its pod (Kubernetes: `ContainerShouldRestart`).
+//! Decides whether an exited container restarts. Its first matching restart rule takes precedence, then its own restart
+//! policy, then the pod's (Kubernetes: `ContainerShouldRestart`).
 
 use squall_api::core::v1::{Container, ContainerRestartRule, Pod};
 use squall_proto::squall::cri::v1 as cri;
 
 use super::{Look, Role, Unhealthy};
 
-/// The action of a rule that starts the whole pod again.
+/// The rule action that restarts all containers of the pod.
 const ALL: &str = "RestartAllContainers";
 
-/// Whether a container starts again after it has ended by itself with this exit code.
+/// Returns whether a container restarts after exiting by itself with `exit_code`.
 #[must_use]
 pub fn should_restart(pod: &Pod, container: &Container, exit_code: i32) -> bool {
     let by_policy = |policy: &str| match policy {
@@ -24,7 +24,7 @@ pub fn should_restart(pod: &Pod, container: &Container, exit_code: i32) -> bool 
         || own.and_then(by_policy).or_else(|| by_policy(&pod.spec.restart_policy)).unwrap_or(true)
 }
 
-/// Whether one of a container's rules starts the whole pod again.
+/// Returns whether a container has a `RestartAllContainers` rule.
 pub fn could_restart_all(container: &Container) -> bool {
     container.restart_policy_rules.iter().any(|rule| rule.action == ALL)
 }
@@ -45,11 +45,12 @@ fn exit_code(ended: &cri::Container) -> Option<i32> {
 }
 
 impl Look<'_> {
-    /// Whether a container starts again after its newest attempt, which has ended.
+    /// Returns whether a container restarts after its latest attempt, `exited`.
     pub fn restarts(&self, index: usize, ended: &cri::Container) -> bool {
         let (role, container, view) = self.slots[index];
         let code = exit_code(ended).unwrap_or(0);
-        // Kubernetes: what the kubelet ended in order to start it again does so, whatever its exit code.
+        // As in Kubernetes, a container that the kubelet stopped in order to restart it restarts regardless of its exit
+        // code.
         let was_replaced = view.ending.is_some()
             && (ended.image != container.image
                 || matches!(view.unhealthy, Some(Unhealthy::Probe { .. })) && self.may_restart(container));
@@ -61,12 +62,13 @@ impl Look<'_> {
         }
     }
 
-    /// Whether a container that fails a probe starts again. Kubernetes: its rules need an exit code, and do not count.
+    /// Returns whether a container restarts after failing a probe. As in Kubernetes, restart rules do not apply,
+    /// because they need an exit code.
     pub fn may_restart(&self, container: &Container) -> bool {
         container.restart_policy.as_deref().unwrap_or(&self.pod.spec.restart_policy) != "Never"
     }
 
-    /// Whether the exit code of a container starts the whole pod again.
+    /// Returns whether a container's exit code requires all containers of the pod to restart.
     pub fn restarts_all(&self) -> bool {
         !self.is_ending()
             && self.slots.iter().any(|(_, container, view)| {
@@ -84,7 +86,7 @@ mod tests {
     use crate::lifecycle::tests::{at, attempt, condition, pod_of, present, signalled, waits_for, with};
     use crate::lifecycle::{Action, ContainerView, Decision};
 
-    /// The rules are written as in `In 1,2: Restart`.
+    /// Builds a container with rules in the form `In 1,2: Restart`.
     fn container(policy: Option<&str>, rules: &[&str]) -> Container {
         let rules: Vec<_> = rules
             .iter()

@@ -12,21 +12,21 @@ use squall_proto::squall::cri::v1 as cri;
 use super::restart::could_restart_all;
 use super::{Addresses, DEADLINE, Look, Role};
 
-/// The conditions that a kubelet writes, in Kubernetes' order; others are left as they are.
+/// The conditions that a kubelet writes, in the order that Kubernetes uses. Other conditions are left unchanged.
 const OWN: [&str; 6] =
     ["PodReadyToStartContainers", "Initialized", "Ready", "ContainersReady", "PodScheduled", RESTARTING];
 
-/// The condition of a pod whose containers may all start again because one of them has ended.
+/// The condition type that reports a `RestartAllContainers` restart.
 const RESTARTING: &str = "AllContainersRestarting";
 
 fn time(nanos: i64) -> Time {
     Time::from_timestamp(Timestamp::from_nanosecond(nanos.into()).unwrap_or_default())
 }
 
-/// The beginning of each container id in a status.
+/// The prefix of each container ID in a status.
 pub const ID_SCHEME: &str = "squall://";
 
-/// Returns the id of a container as a status shows it.
+/// Returns a container ID in the form used in a status.
 #[must_use]
 pub fn container_id(id: &str) -> String {
     format!("{ID_SCHEME}{id}")
@@ -38,7 +38,7 @@ pub fn running(container: &cri::Container) -> ContainerState {
     ContainerState { running: Some(running), ..ContainerState::default() }
 }
 
-/// Returns the state of a container that has ended.
+/// Returns the state of a container that has exited.
 pub fn terminated(container: &cri::Container) -> ContainerState {
     let exit = container.exit.clone().unwrap_or_default();
     let terminated = ContainerStateTerminated {
@@ -121,7 +121,7 @@ fn exit_code(status: &ContainerStatus) -> Option<i32> {
     status.state.terminated.as_ref().map(|state| state.exit_code)
 }
 
-/// Kubernetes: `getPhase`.
+/// Returns the pod phase (Kubernetes: `getPhase`).
 fn phase(look: &Look<'_>, statuses: &[(Role, ContainerStatus)]) -> &'static str {
     if let Some(last) = ["Succeeded", "Failed"].into_iter().find(|last| *last == look.pod.status.phase) {
         return last;
@@ -137,7 +137,7 @@ fn phase(look: &Look<'_>, statuses: &[(Role, ContainerStatus)]) -> &'static str 
     if none_runs && mains().all(|status| exit_code(status).is_some()) && look.is_over() {
         return if mains().all(|status| exit_code(status) == Some(0)) { "Succeeded" } else { "Failed" };
     }
-    // Whoever waits for the pod's end learns of it, although it never ran.
+    // A deleted pod that never ran still gets a terminal phase, for clients that wait for one.
     if look.is_deleted() && look.has_ended() {
         return "Failed";
     }
@@ -155,7 +155,7 @@ fn conditions(
         chosen.map(|(_, (_, status))| status.name.as_str()).collect::<Vec<_>>().join(" ")
     };
     let begun = |index: usize| look.slots[index].0 == Role::Main && look.slots[index].2.current.is_some();
-    // Once the application has started, its init containers have completed.
+    // If a main container has started, the init containers have completed.
     let initialized = (0..statuses.len()).any(begun) || (0..statuses.len()).all(|index| look.is_initialized(index));
     let incomplete = names(&|index, _| !look.is_initialized(index));
     let unready = names(&|index, status| matches!(look.slots[index].0, Role::Sidecar | Role::Main) && !status.ready);
@@ -186,7 +186,7 @@ fn conditions(
     own.chain(others.cloned()).collect()
 }
 
-/// Whether all containers are about to start again; `None` if none of them has a rule for that.
+/// Returns whether all containers are about to restart, or `None` if no container has a rule for that.
 fn restarting(look: &Look<'_>, phase: &str) -> Option<Verdict> {
     look.slots.iter().any(|(_, container, _)| could_restart_all(container)).then(|| match phase {
         "Succeeded" => Verdict::no("PodCompleted", ""),
@@ -198,7 +198,7 @@ fn restarting(look: &Look<'_>, phase: &str) -> Option<Verdict> {
     })
 }
 
-/// Kubernetes: a pod is ready when its containers are ready and all its readiness gates are open.
+/// Evaluates the readiness gates. A pod is ready when its containers are ready and all of its gates are true.
 fn gates(look: &Look<'_>) -> Verdict {
     let problems = look.pod.spec.readiness_gates.iter().filter_map(|gate| {
         let kind = &gate.condition_type;

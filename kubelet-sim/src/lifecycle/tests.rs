@@ -1,4 +1,4 @@
-//! Tests the actions, the status and the events of pods at certain times.
+//! Tests of the actions, status and events that are computed for pods at given times.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ fn pod(restart_policy: &str) -> Pod {
     pod_of(json!({"restartPolicy": restart_policy, "containers": [{"name": "nodejs", "image": "x"}]}))
 }
 
-/// An init container, a sidecar and the application.
+/// Builds a pod with an init container, a sidecar and a main container.
 fn three(restart_policy: &str) -> Pod {
     pod_of(json!({"restartPolicy": restart_policy, "containers": [{"name": "main", "image": "x"}],
         "initContainers": [{"name": "init", "image": "x"}, {"name": "side", "image": "x", "restartPolicy": "Always"}]}))
@@ -31,7 +31,7 @@ pub fn deleted(mut pod: Pod, grace: i64) -> Pod {
     pod
 }
 
-/// An attempt, which has exited with this code at this second if given. Each runs for one second.
+/// Builds an attempt. If `exit` is given, the attempt ran for one second and exited with that code at that second.
 pub fn attempt(number: i32, exit: Option<(i32, i64)>) -> cri::Container {
     let nanos = 1_000_000_000;
     let started_at = exit.map_or(0, |(_, second)| (second - 1) * nanos);
@@ -66,12 +66,12 @@ fn decided(pod: &Pod, view: &ContainerView, second: i64) -> Decision {
     at(pod, std::slice::from_ref(view), second)
 }
 
-/// The end of a container at this stage, which began at this second with this grace period.
+/// Builds a termination at `stage` whose grace period started at second `since`.
 fn ending(stage: Stage, since: i64, grace: u64) -> Ending {
     Ending { stage, since: Timestamp::from_second(since).unwrap(), grace: Duration::from_secs(grace) }
 }
 
-/// The containers that are told to end, and how long they may take.
+/// Returns the signalled containers and their remaining grace periods in seconds.
 pub fn signalled(decision: &Decision, second: i64) -> Vec<(usize, u64)> {
     let now = Timestamp::from_second(second).unwrap();
     let ends = decision.actions.iter().filter_map(|action| match action {
@@ -115,10 +115,10 @@ fn a_pod_is_pulled_started_and_then_runs() {
     );
     let starting = decided(&pod, &ContainerView { started: false, ..with(attempt(0, None)) }, 2);
     assert_eq!(starting.status.container_statuses[0].started, Some(false));
-    assert_eq!(condition(&starting, "Ready").0, "False", "it is not ready until its startup probe succeeds");
+    assert_eq!(condition(&starting, "Ready").0, "False", "the pod is not ready until its startup probe succeeds");
 }
 
-/// A container that crashed this many times in a row, each time after one second.
+/// Builds a container that crashed `times` times in a row, each time after one second.
 fn crashed(times: i32) -> ContainerView {
     let mut view = present();
     for number in 0..times {
@@ -162,7 +162,7 @@ fn a_long_run_begins_the_waits_anew() {
     assert_eq!(
         decided(&pod("Always"), &view, 1_000).actions,
         [Action::Start(0, 6)],
-        "it ran for more than ten minutes"
+        "the container ran for more than ten minutes"
     );
 }
 
@@ -188,8 +188,8 @@ fn a_deleted_pod_is_stopped_and_then_forgotten() {
     let stopping = ContainerView { ending: Some(ending(Stage::Signalled, 100, 30)), ..running };
     assert!(decided(&going, &stopping, 110).actions.is_empty());
     let sooner = decided(&deleted(pod("Always"), 1), &stopping, 110);
-    assert_eq!(signalled(&sooner, 110), [(0, 2)], "it was deleted again, with less time");
-    assert!(decided(&deleted(pod("Always"), 25), &stopping, 110).actions.is_empty(), "it has 20 s left");
+    assert_eq!(signalled(&sooner, 110), [(0, 2)], "the pod was deleted again with a shorter grace period");
+    assert!(decided(&deleted(pod("Always"), 25), &stopping, 110).actions.is_empty(), "only 20 s of the old grace period remain");
     assert!(sooner.events.is_empty());
     let ended = with(attempt(0, Some((0, 101))));
     let torn = decided(&going, &ended, 102);
@@ -248,7 +248,7 @@ fn an_unhealthy_container_is_ended_with_the_time_of_its_probe() {
     assert_eq!(startup.events[0].message, "Container nodejs failed startup probe, will be restarted");
     let last = decided(&pod("Never"), &unhealthy(ProbeKind::Liveness, None), 100);
     assert_eq!(last.events[0].message, "Container nodejs failed liveness probe");
-    // Kubernetes: it starts again though it ended as asked, with exit code 0.
+    // As in Kubernetes, the container restarts even though it exited with code 0.
     for (policy, restarts) in [("OnFailure", true), ("Never", false)] {
         let mut ended = unhealthy(ProbeKind::Liveness, None);
         ended.current = Some(attempt(0, Some((0, 100))));
@@ -337,7 +337,7 @@ fn containers_start_one_after_the_other_each_with_its_hook() {
     let then = at(&pod, &[up.clone(), present()], 21);
     assert_eq!((then.actions.as_slice(), then.status.phase.as_str()), (&[Action::Start(1, 0)][..], "Pending"));
     assert_eq!(at(&pod, &[up.clone(), up], 22).status.phase, "Running");
-    // A hook that failed ends its container with the pod's grace period, and the next one still waits.
+    // A failed hook stops its container with the pod's grace period, and the next container keeps waiting.
     let failed = ContainerView { unhealthy: Some(Unhealthy::PostStart), ..in_hook.clone() };
     let ends = at(&pod, &[failed, present()], 22);
     assert_eq!((signalled(&ends, 22), ends.events[0].message.as_str()), (vec![(0, 30)], "FailedPostStartHook"));
@@ -411,7 +411,7 @@ fn a_pod_that_was_active_for_too_long_has_failed_and_its_containers_end() {
     assert_eq!(decided(&done, &with(attempt(0, Some((0, 110)))), 999).status.phase, "Succeeded");
 }
 
-/// Kubernetes: a pod that has run stays Running, and its restarts count.
+/// As in Kubernetes, a pod that has run stays `Running`, and its restarts are counted.
 #[test]
 fn a_pod_whose_node_was_lost_stays_running_and_its_init_containers_run_again_first() {
     let lost = with(attempt(0, Some((137, 9))));
@@ -425,7 +425,7 @@ fn a_pod_whose_node_was_lost_stays_running_and_its_init_containers_run_again_fir
     assert_eq!(after.actions, [Action::Start(1, 1)]);
 }
 
-/// A Job counts on it: a pod that has ended does nothing more, whatever its node has forgotten.
+/// Jobs rely on this: a finished pod never runs again, even if its node has lost its state.
 #[test]
 fn the_end_of_a_pod_is_final() {
     for phase in ["Succeeded", "Failed"] {

@@ -1,4 +1,5 @@
-//! The known state of a pod's containers, and how each report changes it. Pure: the worker only carries the reports.
+//! The known state of a pod's containers, and how each report updates it. Performs no I/O: the worker only delivers the
+//! reports.
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod, Probe};
@@ -18,9 +19,9 @@ const KILLED: i32 = 137;
 /// Whether the readiness of containers follows their probes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReadinessRule {
-    /// As Kubernetes has it.
+    /// Readiness follows the probe, as in Kubernetes.
     Probed,
-    /// Every running container is ready: a protection is left out on purpose.
+    /// Every running container is ready. This deliberately disables a safeguard, for mutation testing.
     Assumed,
 }
 
@@ -29,7 +30,7 @@ pub enum ReadinessRule {
 pub struct ProbeReport {
     /// The container's index.
     pub index: usize,
-    /// The ID of the container that was probed: the result may be of an attempt that is over.
+    /// The ID of the probed container. The result may belong to an earlier attempt.
     pub container: String,
     /// The kind of the probe.
     pub kind: ProbeKind,
@@ -47,19 +48,19 @@ pub struct Views {
 }
 
 impl Views {
-    /// Nothing is known yet.
+    /// Creates an empty view for each container of a pod.
     #[must_use]
     pub fn new(pod: &Pod, rule: ReadinessRule) -> Self {
         Self { all: vec![ContainerView::default(); all_containers(pod).count()], rule }
     }
 
-    /// The views, for a decision.
+    /// Returns the views of all containers.
     #[must_use]
     pub fn all(&self) -> &[ContainerView] {
         &self.all
     }
 
-    /// Takes in that an action has begun.
+    /// Records that an action has started.
     pub fn begun(&mut self, action: &Action) {
         match *action {
             Action::Pull(index) => self.all[index].busy = Busy::Pulling,
@@ -70,7 +71,7 @@ impl Views {
         }
     }
 
-    /// Takes in a newer version of the pod. A failure to obtain an old image says nothing about a new one.
+    /// Records a newer version of the pod. A pull failure is cleared when the image changes.
     pub fn pod_changed(&mut self, old: &Pod, new: &Pod) {
         self.all.resize_with(self.all.len().max(all_containers(new).count()), ContainerView::default);
         let images = all_containers(old).zip(all_containers(new));
@@ -81,10 +82,11 @@ impl Views {
         }
     }
 
-    /// Takes in all containers that the runtime holds. A running container that is missing was killed with the runtime.
+    /// Records the complete list of the pod's containers in the runtime. A running container that is missing from the
+    /// list was killed with the runtime.
     pub fn reconciled(&mut self, pod: &Pod, mut containers: Vec<cri::Container>, now: Timestamp) {
         for (view, (role, spec)) in self.all.iter_mut().zip(all_containers(pod)) {
-            // Kubernetes: init containers run again when their pod's sandbox is lost, unless the pod has ended.
+            // As in Kubernetes, init containers run again after the pod's sandbox is lost, unless the pod has finished.
             let is_held = containers.iter().any(|container| container.name == spec.name);
             if view.current.is_none() && !is_held && (role != Role::Init || is_pod_terminal(pod)) {
                 view.current = remembered(pod, spec);
@@ -105,14 +107,14 @@ impl Views {
         }
     }
 
-    /// Takes in a container that has started or ended. Returns its index, if it belongs to the pod.
+    /// Records that a container has started or exited. Returns its index if it belongs to the pod.
     pub fn noted(&mut self, pod: &Pod, container: cri::Container) -> Option<usize> {
         let named = all_containers(pod).enumerate().find(|(_, (_, spec))| spec.name == container.name);
         let (index, (role, spec)) = named?;
         let view = &mut self.all[index];
         match &view.current {
             Some(current) if current.id == container.id => {
-                // The end may be reported before the start.
+                // The exit may be reported before the start.
                 if current.exit.is_none() {
                     if container.exit.is_some() && view.unhealthy == Some(Unhealthy::PostStart) {
                         view.busy = Busy::No;
@@ -127,14 +129,14 @@ impl Views {
         Some(index)
     }
 
-    /// A new attempt. A container that was ready before its kubelet restarted is still ready.
+    /// Records a new attempt. A container that was ready before the kubelet restarted stays ready.
     fn begin(&mut self, pod: &Pod, index: usize, (role, spec): (Role, &Container), container: cri::Container) {
         let before = super::statuses(pod).find(|status| status.container_id == container_id(&container.id));
         let init = role == Role::Init;
         let unprobed = spec.readiness_probe.is_none() || self.rule == ReadinessRule::Assumed;
         let has_hook = spec.lifecycle.as_ref().is_some_and(|lifecycle| lifecycle.post_start.is_some());
         let view = &mut self.all[index];
-        // A hook that ran when its kubelet died does not run again.
+        // A hook that was running when the kubelet died does not run again.
         view.busy = if view.busy == Busy::Starting && has_hook { Busy::PostStart } else { Busy::No };
         view.begin(container);
         view.ready = init || unprobed || before.is_some_and(|status| status.ready);
@@ -145,7 +147,7 @@ impl Views {
         }
     }
 
-    /// Takes in the result of a postStart hook. Returns the event that it makes.
+    /// Records the result of a postStart hook. Returns the event to record, if any.
     pub fn post_started(&mut self, index: usize, container: &str, result: Result<(), String>) -> Option<PodEvent> {
         let view = &mut self.all[index];
         let current =
@@ -153,16 +155,16 @@ impl Views {
         view.hook_failure = result.err();
         let problem = view.hook_failure.as_ref();
         if problem.is_some() && current.exit.is_none() {
-            // Kubernetes: the start is complete once the container has ended.
+            // As in Kubernetes, the start only completes when the container has exited.
             view.unhealthy = Some(Unhealthy::PostStart);
         } else {
             view.busy = Busy::No;
         }
-        // Kubernetes: everybody who may read events would read the output of the hook.
+        // Like Kubernetes, omit the hook's output, because anyone who can read events would see it.
         problem.map(|_| warning(Some(index), "FailedPostStartHook", "PostStartHook failed".to_owned()))
     }
 
-    /// Takes in that the preStop hook of a container is over.
+    /// Records that the preStop hook of a container has finished.
     pub fn pre_stopped(&mut self, index: usize, container: &str) {
         let view = &mut self.all[index];
         let is_current = view.current.as_ref().is_some_and(|current| current.id == container);
@@ -171,8 +173,8 @@ impl Views {
         }
     }
 
-    /// The probes that run beside a container now. Until it has started, only its startup probe runs; once its pod is
-    /// deleted, only its readiness probe.
+    /// Returns the probes that should be running for a container. Only the startup probe runs until the container has
+    /// started, and only the readiness probe runs once the pod is deleted.
     #[must_use]
     pub fn probes<'a>(&self, pod: &'a Pod, index: usize) -> Vec<(ProbeKind, &'a Probe)> {
         let view = &self.all[index];
@@ -188,7 +190,7 @@ impl Views {
         wanted.filter_map(|(kind, probe, _)| Some((kind, probe.as_deref()?))).collect()
     }
 
-    /// Takes in the result of a probe. Returns the event that it makes; a result of an earlier attempt makes none.
+    /// Records a probe result. Returns the event to record, if any. Results from earlier attempts are ignored.
     pub fn probed(&mut self, pod: &Pod, report: ProbeReport) -> Option<PodEvent> {
         let ProbeReport { index, container, kind, outcome, settled } = report;
         if self.all[index].current.as_ref().is_none_or(|current| current.id != container) {
@@ -219,7 +221,7 @@ impl Views {
         event
     }
 
-    /// Takes in the result of a pull.
+    /// Records the result of a pull.
     pub fn pulled(&mut self, index: usize, result: Result<String, PullFailure>, timing: &Timing, now: Timestamp) {
         let view = &mut self.all[index];
         view.busy = Busy::No;
@@ -238,7 +240,7 @@ impl Views {
         };
     }
 
-    /// Takes in a start that failed. Returns the event that it makes.
+    /// Records a failed start. Returns the event to record.
     pub fn start_failed(&mut self, index: usize, problem: StartProblem, timing: &Timing, now: Timestamp) -> PodEvent {
         let view = &mut self.all[index];
         view.busy = Busy::No;
@@ -262,7 +264,7 @@ impl Views {
     }
 }
 
-/// Returns the last attempt of a container that the pod's status shows, for a kubelet that has just started.
+/// Reconstructs a container's last attempt from the pod status, after a kubelet restart.
 fn remembered(pod: &Pod, spec: &Container) -> Option<cri::Container> {
     let status = super::statuses(pod).find(|status| status.name == spec.name)?;
     let nanos = |time: Time| i64::try_from(time.timestamp().as_nanosecond()).unwrap_or(i64::MAX);
@@ -293,7 +295,7 @@ fn remembered(pod: &Pod, spec: &Container) -> Option<cri::Container> {
     })
 }
 
-/// The grace period that a failed probe gives its container, if the probe has one of its own.
+/// Returns the termination grace period of a probe, if it has one.
 fn grace_seconds(pod: &Pod, index: usize, kind: ProbeKind) -> Option<i64> {
     let (_, container) = all_containers(pod).nth(index)?;
     let probe = match kind {
@@ -307,7 +309,7 @@ fn warning(container: Option<usize>, reason: &'static str, message: String) -> P
     PodEvent { container, event_type: EventType::Warning, reason, message }
 }
 
-/// A failure, with its retry time by the number of consecutive failures.
+/// Creates a failure whose retry time depends on the number of consecutive failures.
 fn failure(reason: &'static str, message: String, failures: u32, timing: &Timing, since: Timestamp) -> Failure {
     let retry_at = after(since, pull_wait(failures, timing));
     Failure { reason, message, since, retry_at, failures }
@@ -316,16 +318,16 @@ fn failure(reason: &'static str, message: String, failures: u32, timing: &Timing
 /// The failure of a probe or a hook.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Problem {
-    /// The container did not pass it.
+    /// The probe or hook ran and failed.
     Failed(String),
-    /// It could not be run.
+    /// The probe or hook could not be run.
     Error(String),
 }
 
-/// The failure to obtain an image.
+/// A failure to pull an image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PullFailure {
-    /// The reason in the container's waiting state: `ErrImagePull`.
+    /// The reason in the container's waiting state, such as `ErrImagePull`.
     pub reason: &'static str,
     /// The message in the container's waiting state.
     pub message: String,
@@ -517,7 +519,7 @@ mod tests {
         assert_eq!((crashed.all()[1].busy, crashed.all()[1].unhealthy), (Busy::No, None));
         let mut found = Views::new(&pod, ReadinessRule::Probed);
         found.noted(&pod, attempt("a", 0, None));
-        assert_eq!(found.all()[1].busy, Busy::No, "a kubelet that has just started runs no hook again");
+        assert_eq!(found.all()[1].busy, Busy::No, "a restarted kubelet does not rerun the hook");
     }
 
     #[test]
@@ -527,7 +529,7 @@ mod tests {
         let mut waits = Vec::new();
         for _ in 0..3 {
             views.pulled(1, failed(), &timing, at(100));
-            let Image::Failed(failure) = &views.all()[1].image else { panic!("it failed") };
+            let Image::Failed(failure) = &views.all()[1].image else { panic!("expected a pull failure") };
             waits.push(failure.retry_at.as_second() - 100);
         }
         assert_eq!(waits, [10, 20, 40]);

@@ -1,4 +1,5 @@
-//! What the servers of agnhost do beyond one page: they hear other languages than HTTP, judge objects, and ask other pods.
+//! The dynamic behavior of simulated agnhost servers: handling non-HTTP clients, serving admission reviews, and dialing
+//! other pods.
 
 use std::future::pending;
 use std::time::Duration;
@@ -20,30 +21,30 @@ use super::surroundings::Surroundings;
 use super::tools::http::exchanged;
 use super::value::bytes_of;
 
-/// The answer of a server in Go to what is no request.
+/// The response of a Go HTTP server to a malformed request.
 const NOT_HTTP: &[u8] =
     b"HTTP/1.1 400 Bad Request\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n\
                           400 Bad Request";
 /// The first byte of a TLS handshake.
 const HANDSHAKE: u8 = 0x16;
-/// The longest review.
+/// The maximum size of a review request.
 const LONGEST: usize = 4 << 20;
-/// The largest number of questions that one request may ask of another pod, and how long each may take.
+/// The maximum number of tries in one `/dial` request, and the timeout of each.
 const MOST_TRIES: usize = 100;
 const PATIENCE: Duration = Duration::from_secs(5);
 
-/// The language that a client begins with.
+/// The protocol that a client's first bytes indicate.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Greeting {
-    /// The name of a method.
+    /// An HTTP method name.
     Http,
     /// A TLS handshake.
     Tls,
-    /// Something else.
+    /// Any other protocol.
     Other,
 }
 
-/// Looks at how a client begins, and leaves it to be read.
+/// Detects the client's protocol without consuming any bytes.
 pub async fn greeting(stream: &TcpStream) -> Greeting {
     let mut start = [0; 16];
     let count = stream.peek(&mut start).await.unwrap_or(0);
@@ -58,14 +59,14 @@ fn language(start: &[u8]) -> Greeting {
     }
 }
 
-/// Refuses a client that speaks something else.
+/// Rejects a client that speaks an unsupported protocol.
 pub async fn refuse(mut stream: TcpStream) {
-    // What is left unread would break the connection before the answer arrives.
+    // Read the request first, because closing with unread data would reset the connection before the response arrives.
     drop(stream.read(&mut [0; 512]).await);
     drop(stream.write_all(NOT_HTTP).await);
 }
 
-/// Secures a connection with the certificate that the container was given; `None` if that fails.
+/// Performs a TLS handshake with the container's certificate. Returns `None` on failure.
 pub async fn secured(stream: TcpStream, files: &Files, identity: Option<&Identity>) -> Option<tls::Secured> {
     let read = |path: &str| files.seen_from("/").read(path).ok().map(|value| bytes_of(&value.text).into_owned());
     let identity = identity?;
@@ -73,8 +74,8 @@ pub async fn secured(stream: TcpStream, files: &Files, identity: Option<&Identit
     server.secured(stream).await.ok()
 }
 
-/// Answers a request that takes more than a page; `None` for any other.
-pub async fn answer(site: Site, request: Request<Incoming>, place: &Surroundings) -> Option<String> {
+/// Handles a request that needs a computed response. Returns `None` for any other request.
+pub async fn respond(site: Site, request: Request<Incoming>, place: &Surroundings) -> Option<String> {
     let path = request.uri().path().to_owned();
     match site {
         Site::Netexec if path == "/dial" => {
@@ -95,7 +96,8 @@ pub async fn answer(site: Site, request: Request<Incoming>, place: &Surroundings
     }
 }
 
-/// Asks another pod, and passes on what it says: `request=hostname&protocol=http&host=127.0.0.9&port=80&tries=1`.
+/// Implements `/dial`: sends requests to another pod and returns its responses. Example query:
+/// `request=hostname&protocol=http&host=127.0.0.9&port=80&tries=1`.
 async fn dialled(query: &str, network: &Network) -> String {
     let option = |name: &str| query.split('&').find_map(|part| part.strip_prefix(name)?.strip_prefix('='));
     let (host, port) = (option("host").unwrap_or_default(), option("port").and_then(|port| port.parse().ok()));
@@ -115,7 +117,7 @@ async fn dialled(query: &str, network: &Network) -> String {
     json!({"responses": responses, "errors": errors}).to_string()
 }
 
-/// Decodes a part of a query: `echo%3Fmsg%3Dhi`.
+/// Percent-decodes a query value, such as `echo%3Fmsg%3Dhi`.
 fn decoded(text: &str) -> String {
     let mut pieces = text.split('%');
     let mut bytes = pieces.next().unwrap_or_default().as_bytes().to_vec();

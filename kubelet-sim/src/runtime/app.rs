@@ -1,4 +1,5 @@
-//! The application in a container: it listens after a while, answers HTTP requests, and ends as its program does.
+//! The simulated application in a container. It starts listening after a delay, responds to HTTP requests, and exits as
+//! its image describes.
 
 use std::convert::Infallible;
 use std::io;
@@ -33,55 +34,55 @@ use super::surroundings::{Surroundings, cluster_time};
 use super::value::Basis;
 use crate::catalogue::Shutdown;
 
-/// A draining container ends when no request has arrived for this long.
+/// A draining container exits when no request has arrived for this long.
 const QUIET: Duration = Duration::from_millis(300);
 const BACKLOG: u32 = 1_024;
 
 /// The exit code of a container that was killed.
 pub const KILLED: i32 = 137;
 
-/// An order to a container.
+/// A control signal for a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Order {
-    /// Serve.
+    /// Keep running.
     Run,
-    /// End, as after SIGTERM.
+    /// Terminate gracefully, as after SIGTERM.
     End,
-    /// End, because somebody left the shell that it is, with this exit code.
+    /// Exit with this code, because the user left the container's shell.
     Leave(i32),
-    /// End at once. A simulated container is dropped instead.
+    /// Exit immediately. A simulated container is dropped instead.
     Kill,
 }
 
-/// How a container ended.
+/// How a container exited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Exit {
     /// The exit code.
     pub code: i32,
-    /// The reason in its status, if the code does not say it.
+    /// The reason in the container status, if it is not derived from the exit code.
     pub reason: Option<&'static str>,
 }
 
 impl Exit {
-    /// An end that its code explains.
+    /// Creates an exit whose reason is derived from the code.
     pub const fn with(code: i32) -> Self {
         Self { code, reason: None }
     }
 }
 
-/// A container to run, and its place.
+/// A simulated container that is ready to run.
 pub struct Container {
-    /// Its program.
+    /// The program to run.
     pub program: Program,
-    /// The surroundings of that.
+    /// The environment that the program runs in.
     pub place: Surroundings,
-    /// Its log.
+    /// The container log.
     pub log: Arc<Log>,
-    /// One for each port that it may listen on.
+    /// Limits the number of listening ports, with one permit per port.
     pub listeners: Arc<Semaphore>,
 }
 
-/// A server that answers requests.
+/// A simulated HTTP server.
 struct App {
     place: Surroundings,
     site: Site,
@@ -89,13 +90,13 @@ struct App {
     log: Arc<Log>,
     began: Instant,
     requests: AtomicU64,
-    /// Requests that probes did not send.
+    /// The time of the last request that was not a probe.
     last_request: watch::Sender<Instant>,
-    /// The exit code that a request asked for.
+    /// The exit code that a request has asked the server to exit with.
     told_to_exit: watch::Sender<Option<i32>>,
 }
 
-/// Opens a port of an address. If it is taken or forbidden, another port carries it.
+/// Binds a socket to `address`. If the port is in use or privileged, binds a substitute port instead.
 pub fn open(address: SocketAddr) -> io::Result<TcpSocket> {
     let bind = |address| -> io::Result<TcpSocket> {
         let socket = TcpSocket::new_v4()?;
@@ -110,7 +111,7 @@ pub fn open(address: SocketAddr) -> io::Result<TcpSocket> {
     }
 }
 
-/// Runs a container until it ends.
+/// Runs a container until it exits.
 pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Exit {
     let Container { program, place, log, listeners } = container;
     let server = match program {
@@ -122,11 +123,11 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
         }
         Program::Terminal => {
             let left = |order: &Order| if let Order::Leave(code) = order { Some(*code) } else { None };
-            // As process 1, a shell does not end when it is told to.
+            // As PID 1, a shell ignores SIGTERM.
             let order = orders.wait_for(|order| left(order).is_some()).await.map(|order| *order);
             return Exit::with(order.ok().and_then(|order| left(&order)).unwrap_or(0));
         }
-        // In a box: most containers are servers, and should be small.
+        // Box the future to keep the task small, because most containers are servers and never need it.
         Program::Command(command, server) => match Box::pin(commanded(&command, &place, &log, &mut orders)).await {
             Some(exit) => return exit,
             None => match server {
@@ -169,21 +170,21 @@ pub async fn run(container: Container, mut orders: watch::Receiver<Order>) -> Ex
     }
 }
 
-/// Runs the command of a container. Returns how that ends the container; `None` if it goes on as its server.
+/// Runs the command of a container. Returns the container's exit, or `None` if the container continues as a server.
 async fn commanded(
     command: &Command,
     place: &Surroundings,
     log: &Arc<Log>,
     orders: &mut watch::Receiver<Order>,
 ) -> Option<Exit> {
-    // Process 1 of a container does not end when it is told to, unless it says what it does then.
+    // PID 1 ignores SIGTERM unless it has installed a handler.
     let told = async {
         drop(orders.wait_for(|order| *order == Order::End).await);
         if !command.traps {
             std::future::pending::<()>().await;
         }
     };
-    // An image that says when it ends does so, also while its command waits for a service that never comes.
+    // Honor the image's `exitAfter` even if the command is still waiting for a Service that never comes up.
     let own_end = async {
         match place.image.exit_after.filter(|_| place.runs_once) {
             Some(after) => tokio::time::sleep(after).await,
@@ -196,7 +197,8 @@ async fn commanded(
         () = told => return Some(Exit::with(0)),
     };
     match ending {
-        // A command that is not simulated stands for a server, unless the container is to end. Its image may say when.
+        // A command that is not simulated is treated as a server, unless the container runs to completion. Even then,
+        // the image's `exitAfter` may delay the exit.
         Ending::Exited(outcome) if outcome.basis == Basis::Assumed => {
             let ends = place.runs_once && place.image.exit_after.is_none();
             ends.then_some(Exit::with(outcome.code))
@@ -235,7 +237,7 @@ impl App {
         }
     }
 
-    /// Serves for ever, once the application has started. It ends only if it cannot listen at all.
+    /// Waits for the start time, then serves forever. Returns only if listening fails.
     async fn serve(
         self: Arc<Self>,
         server: &Server,
@@ -268,7 +270,7 @@ impl App {
     }
 
     async fn answer_all(self: Arc<Self>, stream: TcpStream, from: SocketAddr, orders: watch::Receiver<Order>) {
-        // What is known of agnhost is also what it says to those who speak something else.
+        // agnhost's behavior towards non-HTTP clients is known, so it is simulated too.
         let greeting = if self.site == Site::Image { Greeting::Http } else { agnhost::greeting(&stream).await };
         match greeting {
             Greeting::Http => self.converse(stream, from, orders).await,
@@ -290,7 +292,7 @@ impl App {
             let app = self.clone();
             async move {
                 tokio::time::sleep(app.place.image.answer_time).await;
-                let answer = agnhost::answer(app.site, request, &app.place).await;
+                let answer = agnhost::respond(app.site, request, &app.place).await;
                 let Some(answer) = answer else { return Ok::<_, Infallible>(response) };
                 let mut response = response.map(|_| Full::new(Bytes::from(answer)));
                 response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static("application/json"));
@@ -335,8 +337,8 @@ impl App {
         builder.body(Full::new(Bytes::from(body))).unwrap_or_default()
     }
 
-    /// Serves until no request has arrived for a while: some may still be on their way. Probes do not count: they go on
-    /// until the container has ended.
+    /// Serves until no request has arrived for a while, because some may still be in flight. Probes do not count,
+    /// because they continue until the container exits.
     async fn drain(&self) {
         let asked_at = Instant::now();
         loop {
@@ -349,7 +351,7 @@ impl App {
     }
 }
 
-/// Whether a kubelet's probe sent a request (Kubernetes: `kube-probe/<version>` is its user agent).
+/// Returns whether a request is a kubelet probe, which has the user agent `kube-probe/<version>`.
 fn is_probe<T>(request: &Request<T>) -> bool {
     let agent = request.headers().get(USER_AGENT);
     agent.is_some_and(|agent| agent.as_bytes().starts_with(b"kube-probe/"))
@@ -404,9 +406,9 @@ mod tests {
             let container = Container { program, place, log: app.log.clone(), listeners };
             let run = tokio::spawn(run(container, orders.subscribe()));
             tokio::time::sleep(Duration::from_secs(4)).await;
-            assert_eq!(app.log.after(0).0.len(), 0, "it does not listen yet");
+            assert_eq!(app.log.after(0).0.len(), 0, "the server is not listening yet");
             tokio::time::sleep(Duration::from_secs(2)).await;
-            assert_eq!(app.log.after(0).0.len(), 1, "it listens");
+            assert_eq!(app.log.after(0).0.len(), 1, "the server is listening");
             orders.send_replace(Order::End);
             let asked = Instant::now();
             let ended = tokio::time::timeout(Duration::from_secs(60), run).await;
@@ -415,7 +417,7 @@ mod tests {
                     assert_eq!(ended.unwrap().unwrap(), Exit::with(0));
                     assert!(asked.elapsed() >= after && asked.elapsed() < after + QUIET, "{shutdown}");
                 }
-                None => assert!(ended.is_err(), "it must be killed"),
+                None => assert!(ended.is_err(), "the server ignores SIGTERM"),
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Commands in a running container: those of probes and hooks, and those that people run or type.
+//! Runs commands in a simulated container, for probes, hooks, `exec` and interactive shells.
 
 use std::collections::VecDeque;
 use std::pin::pin;
@@ -7,7 +7,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use futures_util::{Stream, StreamExt};
 use squall_proto::squall::cri::v1 as cri;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::mpsc;
 
 use super::input::Typed;
@@ -22,26 +22,26 @@ use super::value::Basis;
 /// The exit code of a command that was interrupted.
 const INTERRUPTED: i32 = 130;
 
-/// Number of keys that may be typed ahead.
+/// The maximum number of buffered keystrokes.
 const MOST_KEYS: usize = 1 << 20;
 
-/// The streams of a command.
+/// A command and its streams.
 pub struct Command {
     /// The command and its arguments.
     pub words: Vec<String>,
-    /// Its input; `None` if it reads none.
+    /// The standard input, or `None` if it is not attached.
     pub stdin: Option<mpsc::Receiver<Bytes>>,
-    /// Whether a terminal is at the other end.
+    /// Whether the client is a terminal.
     pub tty: bool,
-    /// Where its output goes.
-    pub output: mpsc::Sender<Piece>,
+    /// Receives the command's output.
+    pub output: mpsc::Sender<Chunk>,
 }
 
-/// How a container says where it is not like a real one.
+/// The prefix of the notices that explain where a simulated container differs from a real one.
 pub const SIMULATED: &str = "squall: this container is simulated:";
 
 impl Command {
-    /// Runs it. Returns its exit code.
+    /// Runs the command and returns its exit code.
     pub async fn run(mut self, place: &Surroundings) -> i32 {
         match self.stdin.take() {
             Some(stdin) if is_shell(&self.words) => self.converse(stdin, place).await,
@@ -60,7 +60,7 @@ impl Command {
         }
     }
 
-    /// Runs one command. Returns its exit code.
+    /// Runs a non-interactive command and returns its exit code.
     async fn once(&self, place: &Surroundings, typed: Option<Arc<Typed>>) -> i32 {
         let words = &self.words;
         if let Some(code) = self.described(words, place).await {
@@ -72,7 +72,7 @@ impl Command {
         match self.pass_on(&outlet, shell::run(words, place, streams)).await {
             Ending::Exited(outcome) => {
                 if outcome.basis == Basis::Assumed && !is_noted {
-                    self.note(&format!("a real one may answer {:?} differently", words.join(" "))).await;
+                    self.note(&format!("a real container may respond to {:?} differently", words.join(" "))).await;
                 }
                 outcome.code
             }
@@ -80,15 +80,16 @@ impl Command {
         }
     }
 
-    /// Does what the image says of a command, be it run in a shell or not.
+    /// Applies the image's predefined result for a command, whether or not the command is wrapped in a shell.
     async fn described(&self, words: &[String], place: &Surroundings) -> Option<i32> {
-        let described = place.described(&words.join(" ")).or_else(|| place.described(text_of(words).trim()));
-        let (code, text) = described?;
+        let predefined = place.described(&words.join(" ")).or_else(|| place.described(text_of(words).trim()));
+        let (code, text) = predefined?;
         self.write(text.to_owned()).await;
         Some(code)
     }
 
-    /// Says what of a command does nothing, lest somebody takes that for its result. Returns whether there is something.
+    /// Warns if part of a command is not simulated, so the user does not mistake the empty output for a result. Returns
+    /// whether a warning was printed.
     async fn surveyed(&self, words: &[String], place: &Surroundings) -> bool {
         let survey =
             shell::survey(words, &|command| place.described(command).is_some(), &|path| place.files.text(path));
@@ -98,7 +99,7 @@ impl Command {
         survey.unsimulated.is_some()
     }
 
-    /// Passes on what something writes, until it ends.
+    /// Forwards the output in `outlet` to the client until `running` completes.
     async fn pass_on<T>(&self, outlet: &Outlet, running: impl Future<Output = T>) -> T {
         let running = async {
             let ended = running.await;
@@ -108,7 +109,7 @@ impl Command {
         let passing = async {
             while let Some(piece) = outlet.next().await {
                 let piece = match piece {
-                    Piece::Stdout(bytes) | Piece::Stderr(bytes) if self.tty => Piece::Stdout(for_terminal(&bytes)),
+                    Chunk::Stdout(bytes) | Chunk::Stderr(bytes) if self.tty => Chunk::Stdout(for_terminal(&bytes)),
                     piece => piece,
                 };
                 drop(self.output.send(piece).await);
@@ -124,15 +125,15 @@ impl Command {
         }
     }
 
-    /// Says where the container is not like a real one.
+    /// Prints a notice about a difference from a real container.
     async fn note(&self, note: &str) {
         let note = format!("{SIMULATED} {note}\n");
-        drop(self.output.send(Piece::Stderr(self.shown(note))).await);
+        drop(self.output.send(Chunk::Stderr(self.shown(note))).await);
     }
 
     async fn write(&self, text: String) {
         if !text.is_empty() {
-            drop(self.output.send(Piece::Stdout(self.shown(text))).await);
+            drop(self.output.send(Chunk::Stdout(self.shown(text))).await);
         }
     }
 
@@ -140,7 +141,7 @@ impl Command {
         if self.tty { for_terminal(text.as_bytes()) } else { text.into() }
     }
 
-    /// Runs the commands that somebody types, until they leave.
+    /// Runs an interactive shell until the user exits.
     async fn converse(&self, mut stdin: mpsc::Receiver<Bytes>, place: &Surroundings) -> i32 {
         let (mut line, mut keys, mut status) = (Line::new(self.tty), VecDeque::new(), 0);
         let mut session = Session::new(place);
@@ -156,13 +157,13 @@ impl Command {
             let mut shown = Vec::new();
             let typed = line.take(key, &mut shown);
             if !shown.is_empty() {
-                drop(self.output.send(Piece::Stdout(shown.into())).await);
+                drop(self.output.send(Chunk::Stdout(shown.into())).await);
             }
             match typed {
                 Key::More => continue,
                 Key::End => return status,
                 Key::Interrupt => status = INTERRUPTED,
-                Key::Line(text) => match self.typed(&text, &mut stdin, &mut keys, &mut session).await {
+                Key::Line(text) => match self.run_line(&text, &mut stdin, &mut keys, &mut session).await {
                     Ok(code) => status = code,
                     Err(code) => return code,
                 },
@@ -173,12 +174,12 @@ impl Command {
         if rest.trim().is_empty() {
             return status;
         }
-        self.typed(&rest, &mut stdin, &mut keys, &mut session).await.unwrap_or_else(|code| code)
+        self.run_line(&rest, &mut stdin, &mut keys, &mut session).await.unwrap_or_else(|code| code)
     }
 
-    /// Runs a line. Keys that are typed meanwhile are for the next one; at a terminal, Ctrl-C ends it. It is an error if the
-    /// line ends the shell.
-    async fn typed(
+    /// Runs one line. Keys typed in the meantime are buffered for the next line, and on a terminal, Ctrl-C interrupts
+    /// the line. Returns `Err` with the exit code if the line exits the shell.
+    async fn run_line(
         &self,
         text: &str,
         stdin: &mut mpsc::Receiver<Bytes>,
@@ -224,8 +225,8 @@ impl Command {
     }
 }
 
-/// Passes on the output of the process of a container from now on, until it ends. It reads no input.
-pub async fn follow(output: &mpsc::Sender<Piece>, mut stdin: mpsc::Receiver<Bytes>, log: Arc<Log>, tty: bool) -> i32 {
+/// Streams new output of a container's main process until the process exits. Input is discarded.
+pub async fn follow(output: &mpsc::Sender<Chunk>, mut stdin: mpsc::Receiver<Bytes>, log: Arc<Log>, tty: bool) -> i32 {
     let command = Command { words: Vec::new(), stdin: None, tty, output: output.clone() };
     let request = cri::LogsRequest { follow: true, tail_lines: Some(0), ..cri::LogsRequest::default() };
     let unread = async {
@@ -239,13 +240,13 @@ pub async fn follow(output: &mpsc::Sender<Piece>, mut stdin: mpsc::Receiver<Byte
     0
 }
 
-/// A terminal goes to the beginning of a line only if it is told to.
+/// Converts `\n` to `\r\n` for a terminal.
 fn for_terminal(bytes: &[u8]) -> Bytes {
     let pieces: Vec<&[u8]> = bytes.split(|byte| *byte == b'\n').collect();
     pieces.join(&b"\r\n"[..]).into()
 }
 
-/// Returns a command as somebody typed it: without the shell that runs it.
+/// Returns a command line without its `sh -c` wrapper.
 fn text_of(words: &[String]) -> String {
     match words {
         [shell, flags, text] if is_shell(std::slice::from_ref(shell)) && flags.starts_with('-') => text.clone(),
@@ -263,7 +264,7 @@ mod tests {
         Surroundings::alone(Catalogue::parse(text).unwrap().find("a").unwrap())
     }
 
-    /// Runs a command with this input. Returns its exit code and what it writes.
+    /// Runs a command with the given input, and returns its exit code and output.
     async fn ran(line: &[&str], typed: Option<&'static str>, tty: bool) -> (i32, String) {
         let (output, mut pieces) = mpsc::channel(64);
         let (typing, stdin) = mpsc::channel(4);
@@ -276,8 +277,8 @@ mod tests {
         let mut text = String::new();
         while let Some(piece) = pieces.recv().await {
             match piece {
-                Piece::Stdout(bytes) | Piece::Stderr(bytes) => text.push_str(std::str::from_utf8(&bytes).unwrap()),
-                Piece::ExitCode(_) => {}
+                Chunk::Stdout(bytes) | Chunk::Stderr(bytes) => text.push_str(std::str::from_utf8(&bytes).unwrap()),
+                Chunk::ExitCode(_) => {}
             }
         }
         (code, text)
@@ -298,7 +299,7 @@ mod tests {
             (
                 &["cat", "/app/x"],
                 0,
-                "squall: this container is simulated: a real one may answer \"cat /app/x\" differently\n".to_owned(),
+                "squall: this container is simulated: a real container may respond to \"cat /app/x\" differently\n".to_owned(),
             ),
             (&["sh", "-c", "curl localhost"], 7, "refused\n".to_owned()),
             (&["sh", "-c", "curl localhost || exit 4"], 4, "refused\n".to_owned()),

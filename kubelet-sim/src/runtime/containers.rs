@@ -1,4 +1,4 @@
-//! The containers of a node, by id.
+//! The containers of a node, by ID.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use futures_util::future::BoxFuture;
 use jiff::Timestamp;
 use parking_lot::{Mutex, MutexGuard};
 use squall_proto::squall::cri::v1 as cri;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::{broadcast, mpsc, watch};
 use tokio::time::Instant;
 use tonic::Status;
@@ -26,13 +26,13 @@ use super::simulated::{Simulated, carried};
 use super::usage::Meter;
 use crate::catalogue::{Image, Installed, PROCESS};
 
-/// Number of events that a kubelet may lag behind before it has to read the state again.
+/// The number of events that a kubelet may lag behind before it must resync.
 const EVENTS: usize = 256;
 /// The reported size of each image.
 const IMAGE_BYTES: i64 = 50_000_000;
-/// Number of pieces of output that may wait to be read.
+/// The maximum number of buffered output chunks of an `exec`.
 const PIECES: usize = 16;
-/// The end of a container whose program could not be started, as containerd reports it.
+/// The exit of a container whose program could not be started, as containerd reports it.
 const NOT_STARTED: Exit = Exit { code: 128, reason: Some("StartError") };
 
 /// The containers and the pulled images of a node. Clones share one state.
@@ -65,12 +65,12 @@ struct Running {
     task: Option<tokio::task::AbortHandle>,
 }
 
-/// The thing that a container is.
+/// The implementation behind a container.
 #[derive(Clone)]
 enum Body {
     Simulated(Box<Simulated>),
     Real(Arc<Process>),
-    /// A program that has ended long ago, or could not be started for this reason.
+    /// A program that could not be started, with the reason, or an old attempt whose resources were released.
     Gone(String),
 }
 
@@ -80,7 +80,7 @@ struct Begun {
     log: Arc<Log>,
     meter: Arc<Meter>,
     warnings: Vec<String>,
-    /// Its life.
+    /// Runs the container until it exits.
     run: BoxFuture<'static, Exit>,
 }
 
@@ -100,7 +100,7 @@ impl Containers {
         self.inner.state.lock()
     }
 
-    /// Returns all containers, including ended ones, and all pulled images.
+    /// Returns all containers, including exited ones, and all pulled images.
     pub fn snapshot(&self) -> cri::StateReply {
         let state = self.state();
         cri::StateReply {
@@ -109,19 +109,19 @@ impl Containers {
         }
     }
 
-    /// Returns what the running containers have used lately, but for those that are too young to say.
+    /// Returns the recent resource usage of the running containers, except those that are too new to have a sample.
     pub fn usage(&self) -> cri::UsageReply {
         let (state, now) = (self.state(), Instant::now());
         let running = state.containers.values().filter(|running| running.info.exit.is_none());
         cri::UsageReply { containers: running.filter_map(|one| one.meter.usage(&one.info, now)).collect() }
     }
 
-    /// Subscribes to the containers that start or end from now on.
+    /// Subscribes to future container starts and exits.
     pub fn events(&self) -> broadcast::Receiver<Arc<cri::Container>> {
         self.inner.events.subscribe()
     }
 
-    /// Returns an image, with its program if it is a real one.
+    /// Looks up an image, and locates its program if it is a process image.
     fn image(&self, name: &str) -> Result<(Image, Option<Installed>), Status> {
         let plan = &self.inner.plan;
         let missing = |reason: &str| {
@@ -129,7 +129,7 @@ impl Containers {
                 "failed to pull and unpack image {name:?}: failed to resolve reference {name:?}: not found: {reason}"
             ))
         };
-        let image = plan.catalogue.find(name).ok_or_else(|| missing("the image catalogue does not have it"))?;
+        let image = plan.catalogue.find(name).ok_or_else(|| missing("the image catalog does not have it"))?;
         let Some(process) = &image.process else { return Ok((image, None)) };
         let keepers = plan.keepers.as_ref().ok_or_else(|| missing("the cluster has --process-images off"))?;
         let no_program = |reason: String| Status::not_found(format!("no program for image {name:?}: {reason}"));
@@ -140,7 +140,7 @@ impl Containers {
         Ok((image, Some(program)))
     }
 
-    /// Returns the id of an image, and whether it is present. A program is present as long as its file is.
+    /// Returns the ID of an image and whether it is present. A process image is present if its file exists.
     pub fn image_status(&self, name: &str) -> cri::ImageStatusReply {
         let is_pulled = self.state().images.contains(name);
         match self.image(name) {
@@ -152,7 +152,7 @@ impl Containers {
         }
     }
 
-    /// Waits until an image is present. Kubernetes: pulls run one at a time; a present image is not fetched again.
+    /// Pulls an image. As in Kubernetes, pulls run one at a time, and an image that is present is not fetched again.
     pub async fn pull(&self, name: &str) -> Result<cri::PullImageReply, Status> {
         let (image, program) = self.image(name)?;
         let _turn = self.inner.pulling.lock().await;
@@ -165,12 +165,12 @@ impl Containers {
         Ok(cri::PullImageReply { image_id: image_id(name, program.as_ref()), size_bytes: IMAGE_BYTES, pull_nanos })
     }
 
-    /// Runs a command in a container, or attaches to its process. It ends if nobody reads its output.
+    /// Runs a command in a container, or attaches to its main process. Stops when the output receiver is dropped.
     pub fn exec(
         &self,
         request: cri::ExecRequest,
         stdin: mpsc::Receiver<Bytes>,
-    ) -> Result<mpsc::Receiver<Piece>, Status> {
+    ) -> Result<mpsc::Receiver<Chunk>, Status> {
         let state = self.state();
         let running = state.containers.get(&request.id).filter(|running| running.info.exit.is_none());
         let running = running.ok_or_else(|| Status::failed_precondition("container not running"))?;
@@ -189,15 +189,16 @@ impl Containers {
             let code = tokio::select! {
                 code = running => code,
                 _ = news.wait_for(|count| count.ended), if is_command => KILLED,
-                // A shell that somebody merely lost sight of goes on waiting.
+                // The client disconnected. An attached shell keeps running.
                 () = output.closed() => return,
             };
-            drop(output.send(Piece::ExitCode(code)).await);
+            drop(output.send(Chunk::ExitCode(code)).await);
         });
         Ok(pieces)
     }
 
-    /// Starts a container. It listens later. A repeated request for an attempt returns the existing container.
+    /// Starts a container, without waiting for it to listen. A repeated request for the same attempt returns the
+    /// existing container.
     pub async fn start(&self, mut request: cri::StartContainerRequest) -> Result<cri::StartContainerReply, Status> {
         let (plan, (image, program)) = (&self.inner.plan, self.image(&request.image)?);
         let same = |info: &cri::Container| {
@@ -256,7 +257,8 @@ impl Containers {
         Ok(cri::StartContainerReply { container: Some(info), warnings })
     }
 
-    /// Drops the files and the logs of a real container's attempts before the last one, which nobody can ask for.
+    /// Releases the files and logs of a real container's attempts before the previous one, because no client can
+    /// request them.
     fn forget_before(&self, new: &cri::Container) {
         let is_old = |info: &cri::Container| {
             (&info.pod_uid, &info.name) == (&new.pod_uid, &new.name) && info.attempt < new.attempt.saturating_sub(1)
@@ -267,7 +269,7 @@ impl Containers {
         }
     }
 
-    /// Returns the real containers of a pod with their names, oldest first.
+    /// Returns the real containers of a pod and their names, oldest first.
     fn real_ones(&self, uid: &str) -> Vec<(String, Arc<Process>)> {
         let state = self.state();
         let mut of_pod: Vec<&Running> = state.containers.values().filter(|one| one.info.pod_uid == uid).collect();
@@ -289,7 +291,7 @@ impl Containers {
         let mut warnings: Vec<String> = carried(
             wanted.network.pod().address,
             &ports,
-            "the pod is not reached there while a program of the machine has it",
+            "the pod is unreachable on that port while a host process uses it",
         )
         .collect();
         let keepers = self.inner.plan.keepers.clone();
@@ -309,7 +311,7 @@ impl Containers {
                 )
             }
             Err(error) => {
-                // The cause is the machine and not the container, so an event reports it too.
+                // The cause is the host, not the container, so also report it in an event.
                 if error.kind() == std::io::ErrorKind::Unsupported {
                     warnings.push(format!("The program was not started: {error}"));
                 }
@@ -319,12 +321,12 @@ impl Containers {
         Begun { body, log, meter, warnings, run }
     }
 
-    /// Asks a container to end, and kills it after the grace period.
+    /// Asks a container to terminate, and kills it after the grace period.
     pub fn stop(&self, id: &str, grace: Duration) {
         if let Some(running) = self.state().containers.get(id) {
             running.orders.send_replace(Order::End);
         }
-        // It may be over before the grace period is.
+        // The runtime may be dropped before the grace period expires.
         let (runtime, id) = (Arc::downgrade(&self.inner), id.to_owned());
         tokio::spawn(async move {
             tokio::time::sleep(grace).await;
@@ -334,7 +336,7 @@ impl Containers {
         });
     }
 
-    /// A real container has ended when its processes have.
+    /// Kills a container. A real container only counts as exited once its processes have exited.
     fn kill(&self, id: &str) {
         let is_real = |running: &&Running| matches!(running.body, Body::Real(_));
         let told =
@@ -352,7 +354,7 @@ impl Containers {
         }
     }
 
-    /// Kills the remaining containers of a pod, and forgets the pod.
+    /// Kills and removes all containers of a pod.
     pub fn remove_pod(&self, uid: &str) {
         let of_pod: Vec<String> = self
             .state()
@@ -367,7 +369,7 @@ impl Containers {
         }
     }
 
-    /// Kills all containers and forgets them.
+    /// Kills and removes all containers.
     pub fn end(&self) {
         for running in std::mem::take(&mut *self.state()).containers.into_values() {
             running.task.inspect(tokio::task::AbortHandle::abort);
@@ -382,19 +384,19 @@ impl Containers {
         let parts = |running: &mut Running| (running.log.clone(), running.body.clone(), running.farewell.clone());
         let Some((log, body, farewell)) = self.state().containers.get_mut(id).filter(runs).map(parts) else { return };
         log.end();
-        // Files are read while nobody waits for the state.
+        // Read the files without holding the state lock.
         let written = match body {
             Body::Simulated(simulated) => simulated.take_message(&farewell.path),
             Body::Real(process) => process.take_message(),
             Body::Gone(reason) => reason,
         };
         let message = farewell.message(code, &written, &log);
-        let ended = self.state().containers.get_mut(id).filter(runs).map(|running| {
+        let exited = self.state().containers.get_mut(id).filter(runs).map(|running| {
             running.info.exit = Some(cri::Exit { code, finished_at, reason, message });
             running.task = None;
             running.info.clone()
         });
-        ended.inspect(|info| self.tell(info));
+        exited.inspect(|info| self.tell(info));
     }
 
     /// Returns the log of a container.
@@ -421,7 +423,7 @@ fn image_id(name: &str, program: Option<&Installed>) -> String {
     format!("docker.io/{repository}@sha256:{:064x}", fnv(name))
 }
 
-/// Hashes a name to a stable number; it need not be unique.
+/// Hashes a name to a stable number (FNV-1a), which need not be unique.
 fn fnv(text: &str) -> u128 {
     text.bytes().fold(0x6c62_272e_07bb_0142_62b8_2175_6295_c58d, |hash, byte| {
         (hash ^ u128::from(byte)).wrapping_mul(0x0000_0000_0100_0000_0000_0000_0000_013b)

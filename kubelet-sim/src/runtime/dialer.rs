@@ -1,5 +1,5 @@
-//! Connections from a node to pods, and notes for whoever asks which pod lost a request, and why: each connection to a service
-//! that its pod did not answer, and what real programs write.
+//! Opens connections from a node to pods, and records which pod lost a request and why. The records contain each
+//! Service connection that a pod did not respond to, and the output of real programs.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -18,14 +18,14 @@ use tokio::net::TcpStream;
 
 use crate::line::Line;
 
-/// So many lines are written to each file. A service whose pods are all gone loses thousands of connections a second.
+/// The maximum number of lines per file. A Service without pods loses thousands of connections per second.
 const MOST: usize = 100_000;
-/// So many bytes of a program's line are noted.
+/// The maximum number of bytes recorded per line of program output.
 const LONGEST: usize = 500;
-/// The file with these lines, beside that of the connections.
+/// The name of the file with program output, in the same directory as the file of lost connections.
 const PROGRAMS: &str = "programs.jsonl";
 
-/// The files of lost connections and of the lines of programs, if there are such.
+/// The logs of lost connections and of program output, if enabled.
 #[derive(Debug, Clone, Default)]
 pub struct Losses(Option<Arc<[Notes; 2]>>);
 
@@ -42,14 +42,14 @@ impl Losses {
         Ok(Self(Some(Arc::new([Notes::open(path)?, Notes::open(&path.with_file_name(PROGRAMS))?]))))
     }
 
-    /// Notes that a pod did not answer a client.
+    /// Records that a pod did not respond to a client.
     pub fn note(&self, client: SocketAddr, pod: SocketAddr) {
         if let Some([connections, _]) = self.0.as_deref() {
             connections.add(|at| json!({"at": at, "client": client, "pod": pod}));
         }
     }
 
-    /// Notes a line about the program of a container.
+    /// Records a line of output from, or about, a container's program.
     pub fn quote(&self, container: &cri::Container, line: &str) {
         if let Some([_, programs]) = self.0.as_deref() {
             let cri::Container { pod_name, pod_ip, name, .. } = container;
@@ -65,36 +65,36 @@ impl Notes {
         Ok(Self { file: file.with_context(|| format!("opening {}", path.display()))?, written: AtomicUsize::new(0) })
     }
 
-    /// Adds the line that a function makes of the present time, in microseconds since 1970.
+    /// Appends a record. `line` receives the current time in microseconds since the Unix epoch.
     fn add(&self, line: impl FnOnce(u64) -> Value) {
         if self.written.fetch_add(1, Ordering::Relaxed) >= MOST {
             return;
         }
         let at = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_micros();
         let line = format!("{}\n", line(u64::try_from(at).unwrap_or(u64::MAX)));
-        // One write for each line, so that those of several processes do not mix.
+        // Write each line with one call, so lines from several processes do not interleave.
         if let Err(error) = (&self.file).write_all(line.as_bytes()) {
-            tracing::warn!(%error, "a note for the lab is lost");
+            tracing::warn!(%error, "could not write to the loss log");
         }
     }
 }
 
-/// Returns the line to the node that has an address, if it can be cut for that node alone.
+/// Returns the link of the node that owns an address, if that node can be partitioned individually.
 pub type Lines = Arc<dyn Fn(IpAddr) -> Option<Line> + Send + Sync>;
 
 /// Connects to pods.
 #[derive(Clone)]
 pub struct Dialer {
-    /// The gateway on the way to other nodes.
+    /// The gateway to other nodes.
     pub gateway: Gateway,
-    /// The lines to nodes of this process.
+    /// The links of the nodes in this process.
     pub lines: Lines,
-    /// Notes the connections to services that no pod has answered.
+    /// Records the Service connections that no pod responded to.
     pub losses: Losses,
 }
 
 impl Dialer {
-    /// Connects to a pod, as soon as the line to its node carries.
+    /// Connects to a pod, waiting first until the link to its node is up.
     pub async fn connect(&self, pod: SocketAddr) -> io::Result<TcpStream> {
         if let Some(line) = (self.lines)(pod.ip()) {
             line.open().await;

@@ -1,23 +1,24 @@
-//! The message that a container leaves when it ends: a file, or the end of its log (Kubernetes: termination message).
+//! The termination message of a container, which comes from a file or from the end of its log.
 
 use super::log::Log;
 
-/// Kubernetes: the longest message, the longest that a log stands for, in bytes, and the number of its lines.
+/// The limits of Kubernetes: the maximum size of a message, and the maximum bytes and lines taken from the log.
 pub const LONGEST: usize = 4_096;
 const LONGEST_OF_LOG: usize = 2_048;
 const LINES_OF_LOG: usize = 80;
 
-/// Where a container leaves its message.
+/// The source of a container's termination message.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Farewell {
-    /// The file.
+    /// The `terminationMessagePath`.
     pub path: String,
-    /// Whether the end of its log is the message of one that fails without any.
+    /// Whether the end of the log is used if the container fails without writing a message.
     pub is_from_log: bool,
 }
 
 impl Farewell {
-    /// Returns the message of a container that has ended with this code, and has this text in its file.
+    /// Returns the termination message of a container that exited with `code`. `written` is the content of its message
+    /// file.
     pub fn message(&self, code: i32, written: &str, log: &Log) -> String {
         if !written.is_empty() || code == 0 || !self.is_from_log {
             return end_of(written, LONGEST).to_owned();

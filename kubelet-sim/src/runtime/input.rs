@@ -1,4 +1,5 @@
-//! The text that somebody types or sends to a command. It is read when the command asks for it, and else goes nowhere.
+//! The standard input that a client sends to a command. It is buffered until the command reads it, and discarded
+//! otherwise.
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -6,10 +7,10 @@ use tokio::sync::{mpsc, watch};
 
 use super::value::{Basis, Value};
 
-/// The largest number of bytes that are kept for the command.
+/// The maximum number of bytes to buffer.
 const MOST: usize = 1 << 25;
 
-/// The input of a command.
+/// The buffered standard input of a command.
 #[derive(Debug)]
 pub struct Typed {
     bytes: Mutex<Vec<u8>>,
@@ -20,17 +21,17 @@ pub struct Typed {
 enum Progress {
     Open,
     Ended,
-    /// More came than is kept.
+    /// The input exceeded the buffer limit.
     TooLong,
 }
 
 impl Typed {
-    /// Begins without input.
+    /// Creates an empty buffer.
     pub fn new() -> Self {
         Self { bytes: Mutex::default(), progress: watch::Sender::new(Progress::Open) }
     }
 
-    /// Takes everything in until the end, lest others have to wait for a command that reads nothing.
+    /// Buffers the input until it ends, so the sender is not blocked by a command that does not read.
     pub async fn collect(&self, mut stdin: mpsc::Receiver<Bytes>) {
         let mut end = Progress::Ended;
         while let Some(piece) = stdin.recv().await {
@@ -44,7 +45,7 @@ impl Typed {
         self.progress.send_replace(end);
     }
 
-    /// Waits for the end and returns everything that nobody has read yet.
+    /// Waits for the end of the input and returns all unread bytes.
     pub async fn read(&self) -> Value {
         let mut progress = self.progress.subscribe();
         let end = progress.wait_for(|progress| *progress != Progress::Open).await.map(|end| *end);

@@ -1,4 +1,4 @@
-//! The log of a container: its last lines, and a stream of those and of new ones.
+//! The log of a container, which keeps the most recent lines and streams new ones.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -9,16 +9,16 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_proto::squall::cri::v1 as cri;
 use tokio::sync::watch;
 
-/// Maximum number of lines to keep, of a simulated container and of a real one.
+/// The maximum number of lines to keep for a simulated container and for a real one.
 const KEPT: usize = 1_000;
 const KEPT_OF_PROCESS: usize = 8_192;
-/// Maximum length of the lines to keep.
+/// The maximum total size of the retained lines.
 const KEPT_BYTES: usize = 1 << 20;
 
 /// A line of a log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Line {
-    /// When it was written.
+    /// The time at which the line was written.
     pub at: Timestamp,
     /// The text without the line break.
     pub text: String,
@@ -37,9 +37,9 @@ pub struct Log {
 #[derive(Debug, Default)]
 struct Lines {
     kept: VecDeque<Line>,
-    /// The beginning of a line that is not complete.
+    /// The incomplete last line.
     begun: String,
-    /// Total length of the kept lines.
+    /// The total size of the retained lines.
     bytes: usize,
     /// Number of lines that were dropped.
     gone: usize,
@@ -60,7 +60,7 @@ impl Log {
         Self { lines: Mutex::default(), most: KEPT, count: watch::Sender::default() }
     }
 
-    /// Creates the log of a real program, which has more to say.
+    /// Creates the log of a real program, which retains more lines.
     pub fn of_process() -> Self {
         Self { most: KEPT_OF_PROCESS, ..Self::new() }
     }
@@ -69,7 +69,7 @@ impl Log {
         self.lines.lock()
     }
 
-    /// Adds a line, and drops the oldest if there are too many, or if they are too long.
+    /// Appends a line, and drops the oldest lines if a limit is exceeded.
     pub fn write(&self, text: String) {
         let mut lines = self.lines();
         lines.bytes = lines.bytes.saturating_add(text.len());
@@ -85,7 +85,7 @@ impl Log {
         self.count.send_modify(|count| count.lines = total);
     }
 
-    /// Adds a text, whose last line may go on.
+    /// Appends text, which may end with an incomplete line.
     pub fn print(&self, text: &str) {
         let mut rest = text;
         while let Some((line, after)) = rest.split_once('\n') {
@@ -108,27 +108,27 @@ impl Log {
         self.count.send_modify(|count| count.ended = true);
     }
 
-    /// Returns the kept lines from a number on, counted from 0, and the number of the next line.
+    /// Returns the retained lines starting at the zero-based line `number`, and the number of the next line.
     pub fn after(&self, number: usize) -> (Vec<Line>, usize) {
         let lines = self.lines();
         let wanted = lines.kept.iter().skip(number.saturating_sub(lines.gone)).cloned().collect();
         (wanted, lines.gone.saturating_add(lines.kept.len()))
     }
 
-    /// Subscribes to the progress of the log: signals when it grows or ends.
+    /// Subscribes to the log's progress, which changes when the log grows or ends.
     pub fn news(&self) -> watch::Receiver<Count> {
         self.count.subscribe()
     }
 }
 
-/// Returns the lines that a request asks for.
+/// Streams the lines that `request` selects.
 pub fn lines(log: Arc<Log>, request: cri::LogsRequest) -> impl Stream<Item = cri::LogLine> {
     let news = log.news();
     // The lines and the position are read together, so that each later line is sent once.
     let (lines, seen) = log.after(0);
     let first = wanted(lines, &request);
     let later = stream::unfold((log, news, seen), |(log, mut news, seen)| async move {
-        // An ended log whose last lines have been sent has no more.
+        // The stream ends once the log has ended and its last lines have been sent.
         news.wait_for(|count| count.lines > seen || count.ended).await.ok()?;
         let (lines, next) = log.after(seen);
         (next > seen).then_some((lines, (log, news, next)))

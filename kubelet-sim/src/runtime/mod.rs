@@ -1,4 +1,5 @@
-//! The runtime of a node: containers, simulated or real, and the service data plane, behind a Unix socket.
+//! The container runtime of a node. It runs simulated and real containers and the Service data plane, and serves its
+//! API on a Unix socket.
 
 mod agnhost;
 mod app;
@@ -52,26 +53,26 @@ use tokio_util::sync::CancellationToken;
 pub use command::SIMULATED;
 pub use service::Local;
 
-/// How a runtime works.
+/// The configuration and shared state of a runtime.
 #[derive(Clone)]
 pub struct Plan {
     catalogue: Arc<Catalogue>,
     dialer: Dialer,
     retries: Retries,
-    /// The services that containers find.
+    /// The Services that containers can resolve.
     services: Services,
-    /// One for each port that containers may listen on.
+    /// Limits the number of ports that containers listen on, with one permit per port.
     listeners: Arc<Semaphore>,
-    /// The folders with the files of containers.
+    /// The locations of the containers' files.
     places: Places,
-    /// Starts real programs; `None` if there are to be none.
+    /// Starts real programs, or `None` if process images are disabled.
     keepers: Option<Arc<Keepers>>,
-    /// The directory that their relative paths begin in.
+    /// The project directory, against which relative program paths are resolved.
     project: Arc<Project>,
 }
 
 impl Plan {
-    /// Reads the image catalogue.
+    /// Creates the configuration from the flags, and loads the image catalog.
     pub fn of(flags: &ContainerFlags, gateway: Gateway) -> anyhow::Result<Self> {
         let retries = if flags.retry_backends { Retries::EachBackend } else { Retries::None };
         let others = if flags.strict_images { Others::Refuse } else { Others::Run };
@@ -84,23 +85,23 @@ impl Plan {
         Ok(Self { catalogue, dialer, retries, services, listeners, places, keepers, project })
     }
 
-    /// Ends all real programs, and waits until they are gone.
+    /// Kills all real programs and waits until they have exited.
     pub fn end_programs(&self) {
         self.keepers.iter().for_each(|keepers| keepers.end());
     }
 
-    /// Returns the same plan for containers that may listen on so many ports together. Others run without listening.
+    /// Limits the total number of ports that containers listen on. Beyond the limit, containers run without listening.
     pub fn with_listeners(self, most: usize) -> Self {
         Self { listeners: Arc::new(Semaphore::new(most)), ..self }
     }
 
-    /// Returns the same plan, whose services reach the nodes over these lines.
+    /// Routes Service connections through the given node links.
     pub fn over(self, lines: Lines) -> Self {
         Self { dialer: Dialer { lines, ..self.dialer }, ..self }
     }
 }
 
-/// Serves until `stopping` becomes true. Its containers end with it.
+/// Serves until `stopping` is cancelled. The containers stop with the runtime.
 pub fn run_runtime(flags: RuntimeFlags, stopping: CancellationToken) -> Work {
     Box::pin(work(flags, stopping))
 }

@@ -1,5 +1,5 @@
-//! The network as a container sees it: the names that the cluster's DNS knows, and connections to services and pods.
-//! Nothing outside the cluster is ever connected to.
+//! The network as seen by a container: cluster DNS names, and connections to Services and pods. No connection ever
+//! leaves the cluster.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -14,36 +14,36 @@ use super::dialer::Dialer;
 use super::proxy::rank;
 use crate::keeper::netlink::Transport;
 
-/// The services of the cluster. All nodes of a process share them.
+/// The Service table of the cluster, shared by all nodes of a process.
 pub type Services = Arc<ArcSwap<cri::SetServicesRequest>>;
 
-/// The domain of the cluster, and that of its services in it.
+/// The cluster domain and the Service subdomain.
 const DOMAINS: [&str; 2] = [".cluster.local", ".svc"];
 
-/// Last parts of names outside the cluster. Others are namespaces, such as `db.production`.
+/// The top-level domains that mark a name as external. Any other suffix is taken as a namespace, as in `db.production`.
 const OUTSIDE: &[&str] = &[
     "ai", "app", "at", "au", "be", "br", "ca", "ch", "cloud", "cn", "co", "com", "cz", "de", "dev", "edu", "es", "eu",
     "fr", "gov", "in", "info", "internal", "io", "it", "jp", "kr", "lan", "local", "me", "net", "nl", "no", "nz",
     "org", "pl", "ru", "se", "sh", "tech", "tv", "uk", "us", "xyz",
 ];
 
-/// A pod in the network.
+/// The network identity of a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PodIdentity {
-    /// Its namespace.
+    /// The namespace of the pod.
     pub namespace: String,
-    /// Its name, which is that of its host.
+    /// The name of the pod, which is also its host name.
     pub name: String,
-    /// Its address.
+    /// The pod IP.
     pub address: IpAddr,
-    /// The whole name of its host; empty without a subdomain.
+    /// The fully qualified host name, or empty if the pod has no subdomain.
     pub whole_name: String,
-    /// The lines that it adds to its hosts file.
+    /// The entries that the pod adds to its hosts file.
     pub aliases: Vec<cri::HostAlias>,
 }
 
 impl PodIdentity {
-    /// Takes what the start of a container says of its pod.
+    /// Takes the pod's identity from a start request.
     pub fn of(request: &mut cri::StartContainerRequest, address: IpAddr) -> Self {
         Self {
             namespace: request.pod_namespace.clone(),
@@ -54,7 +54,7 @@ impl PodIdentity {
         }
     }
 
-    /// Returns the hosts file of a container whose host has this name (Kubernetes: `managedHostsFileContent`).
+    /// Returns the hosts file of a container with the given host name (Kubernetes: `managedHostsFileContent`).
     pub fn hosts_file(&self, host: &str) -> String {
         let own = match self.whole_name.split_once('.') {
             Some((short, _)) => format!("{}\t{short}", self.whole_name),
@@ -67,29 +67,29 @@ impl PodIdentity {
     }
 }
 
-/// The addresses of a name.
+/// The result of a name lookup.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Lookup {
-    /// A service or a pod: its whole name, and its addresses.
+    /// A Service or a pod, with its fully qualified name and its addresses.
     Found(String, Vec<IpAddr>),
     /// Nothing in the cluster has this name.
     Missing,
-    /// It is outside the cluster.
+    /// The name is outside the cluster.
     Outside,
 }
 
-/// The end of an attempt to connect.
+/// The result of a connection attempt.
 #[derive(Debug)]
 pub enum Connection {
-    /// Something listens there.
+    /// The connection was established.
     Open(TcpStream, SocketAddr),
-    /// Nothing listens there.
+    /// The connection was refused.
     Refused(SocketAddr),
-    /// Nothing answers.
+    /// The attempt timed out.
     TimedOut(SocketAddr),
     /// Nothing in the cluster has this name.
     Unknown,
-    /// It is outside the cluster.
+    /// The destination is outside the cluster.
     Outside,
 }
 
@@ -99,33 +99,33 @@ pub struct Network {
     services: Services,
     dialer: Dialer,
     pod: PodIdentity,
-    /// The port of its server, if nobody said where that listens: it stands for all of its ports.
+    /// The port of the container's server if no port was specified. Connections to any port of the pod fall back to it.
     any_port: Option<u16>,
 }
 
 impl Network {
-    /// The network as a pod sees it.
+    /// Creates the network of a pod.
     pub fn new(services: Services, dialer: Dialer, pod: PodIdentity) -> Self {
         Self { services, dialer, pod, any_port: None }
     }
 
-    /// Returns the same network for a container whose server listens at this port, if nobody said that it should.
+    /// Sets the port to which connections to any other port of the pod fall back.
     pub fn with_any_port(self, port: Option<u16>) -> Self {
         Self { any_port: port, ..self }
     }
 
-    /// The pod whose network this is.
+    /// Returns the identity of the pod.
     pub const fn pod(&self) -> &PodIdentity {
         &self.pod
     }
 
-    /// Looks a name up.
+    /// Resolves a host name.
     pub fn look_up(&self, host: &str) -> Lookup {
         let host = host.trim_end_matches('.').to_ascii_lowercase();
         if host == "localhost" || host == self.pod.name {
             return Lookup::Found(host, vec![self.pod.address]);
         }
-        // The hosts file comes first, so these names are known before the pod is ready.
+        // The hosts file takes precedence, so these names resolve before the pod is ready.
         let whole = &self.pod.whole_name;
         if whole.split_once('.').is_some_and(|(short, _)| host == short || host == *whole) {
             return Lookup::Found(whole.clone(), vec![self.pod.address]);
@@ -137,14 +137,14 @@ impl Network {
         }
     }
 
-    /// Returns the whole name of the service or the pod that has an address.
+    /// Returns the fully qualified name of the Service or pod with the given address.
     pub fn name_of(&self, address: &str) -> Option<String> {
         let services = self.services.load();
         let entry = services.names.iter().find(|entry| entry.addresses.iter().any(|known| known == address))?;
         Some(format!("{}.svc{}", entry.name, DOMAINS[0]))
     }
 
-    /// Returns the address in the cluster that a container means by an address; `None` if it is outside.
+    /// Maps an address used by a container to a cluster address, or returns `None` if it is outside the cluster.
     fn placed(&self, address: IpAddr) -> Option<IpAddr> {
         let (IpAddr::V4(address), IpAddr::V4(own)) = (address, self.pod.address) else { return None };
         let is_own = address.is_loopback() || address == Ipv4Addr::UNSPECIFIED;
@@ -153,7 +153,7 @@ impl Network {
         {
             return Some(address.into());
         }
-        // In a container, these are its own.
+        // Inside a container, loopback and the unspecified address refer to its own pod.
         is_own.then_some(self.pod.address)
     }
 
@@ -170,7 +170,8 @@ impl Network {
         Some(!first.backends.is_empty() || ports.any(|port| !port.backends.is_empty()))
     }
 
-    /// Whether something takes connections at a service, named with or without a port. What is outside the cluster does.
+    /// Returns whether a Service, given with or without a port, accepts connections. External hosts are assumed to be
+    /// up.
     pub fn is_up(&self, service: &str) -> bool {
         let host = service.split_once(':').map_or(service, |(host, _)| host);
         match self.look_up(host) {
@@ -193,8 +194,8 @@ impl Network {
         }
     }
 
-    /// Returns the address that a container means, and that of the pod which takes its connection. Without such a pod, the
-    /// attempt ends here.
+    /// Returns the resolved address and the address of the pod that receives the connection, or the outcome of the
+    /// attempt if there is no such pod.
     fn route(&self, host: &str, port: u16) -> Result<(SocketAddr, SocketAddr), Connection> {
         let addresses = match self.look_up(host) {
             Lookup::Found(_, addresses) => addresses,
@@ -217,7 +218,7 @@ impl Network {
         }
     }
 
-    /// Returns the pods behind a port of a service; `None` if the address is not that of a service.
+    /// Returns the backends of a Service port, or `None` if the address does not belong to a Service.
     fn backends(&self, transport: Transport, address: SocketAddr) -> Option<Vec<SocketAddr>> {
         let (text, services) = (address.ip().to_string(), self.services.load());
         let is_here = |at: &cri::Endpoint| at.address == text;
@@ -235,36 +236,37 @@ impl Network {
     }
 }
 
-/// The network as the gate of a real program uses it.
+/// The operations that the sandbox network proxy uses.
 impl Network {
-    /// The way to pods.
+    /// Returns the dialer for connections to pods.
     pub const fn dialer(&self) -> &Dialer {
         &self.dialer
     }
 
-    /// The services and their names, as they are now.
+    /// Returns the current Service table.
     pub fn table(&self) -> Arc<cri::SetServicesRequest> {
         self.services.load_full()
     }
 
-    /// Returns where a connection or a datagram may go: to a pod of its service, or to its address in the cluster.
+    /// Returns the possible destinations of a connection or datagram: the backends of a Service, or the address itself
+    /// if it is in the cluster.
     pub fn targets(&self, transport: Transport, address: SocketAddr) -> Vec<SocketAddr> {
         let is_near = |at: &SocketAddr| matches!(at, SocketAddr::V4(at) if self.is_near(*at.ip()));
         let Some(mut pods) = self.backends(transport, address) else {
             return Some(address).filter(is_near).into_iter().collect();
         };
-        // Apiservers are in the network of the services, also where nodes have one of their own.
+        // API servers are in the Service network, even if the nodes use a separate network.
         pods.retain(|pod| is_near(pod) || share(pod.ip(), address.ip(), 16));
         pods
     }
 
-    /// Whether an address is in the network of the cluster's nodes. That of very many is wider.
+    /// Returns whether an address is in the node network. Clusters with very many nodes use a wider prefix.
     pub fn is_near(&self, address: Ipv4Addr) -> bool {
         let is_wide = matches!(address.octets(), [127, 128..=255, _, _]);
         share(address.into(), self.pod.address, if is_wide { 11 } else { 16 })
     }
 
-    /// Does some work whenever the lines between this pod and another address carry.
+    /// Runs `work`, pausing it whenever the link of this pod's node or of `other`'s node is cut.
     pub async fn between<T>(&self, other: IpAddr, work: impl Future<Output = T>) -> T {
         match [self.pod.address, other].map(&*self.dialer.lines) {
             [Some(own), Some(theirs)] => own.carry(theirs.carry(work)).await,
@@ -273,23 +275,23 @@ impl Network {
         }
     }
 
-    /// Whether one of these lines is cut.
+    /// Returns whether the link of this pod's node or of `other`'s node is cut.
     pub fn is_cut_from(&self, other: IpAddr) -> bool {
         [self.pod.address, other].into_iter().filter_map(&*self.dialer.lines).any(|line| line.is_cut())
     }
 }
 
-/// Whether two addresses begin with so many of the same bits.
+/// Returns whether two addresses have the same first `bits` bits.
 fn share(one: IpAddr, other: IpAddr, bits: u32) -> bool {
     matches!((one, other), (IpAddr::V4(one), IpAddr::V4(other)) if (one.to_bits() ^ other.to_bits()).leading_zeros() >= bits)
 }
 
-/// Reads an address and its port.
+/// Converts an endpoint to a socket address.
 pub fn socket_address(endpoint: &cri::Endpoint) -> Option<SocketAddr> {
     Some(SocketAddr::new(endpoint.address.parse().ok()?, u16::try_from(endpoint.port).ok()?))
 }
 
-/// Looks a name up as the resolver of a pod does: in its namespace first, then among all services.
+/// Resolves a name as a pod's resolver does: first in the pod's namespace, then as a qualified name.
 fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
     let is_whole = host.ends_with(DOMAINS[0]);
     let short = DOMAINS.iter().fold(host, |name, domain| name.strip_suffix(domain).unwrap_or(name));
@@ -302,9 +304,9 @@ fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
             let addresses: Vec<IpAddr> = entry.addresses.iter().filter_map(|text| text.parse().ok()).collect();
             match (addresses.is_empty(), entry.addresses.is_empty()) {
                 (false, _) => Lookup::Found(format!("{}.svc{}", entry.name, DOMAINS[0]), addresses),
-                // A service without endpoints that has no address of its own.
+                // A headless Service without endpoints.
                 (true, true) => Lookup::Missing,
-                // Another name for a host outside.
+                // An `ExternalName` Service.
                 (true, false) => Lookup::Outside,
             }
         }
@@ -318,7 +320,7 @@ fn find(names: &[cri::HostName], namespace: &str, host: &str) -> Lookup {
 
 #[cfg(test)]
 impl Network {
-    /// The network of a pod `p` that is alone in its cluster. The name `elsewhere` leads out of it.
+    /// Creates the network of a pod `p` in an otherwise empty cluster. The name `elsewhere` refers to an external host.
     pub fn alone() -> Self {
         let elsewhere = cri::HostName {
             name: "elsewhere.default".to_owned(),
@@ -431,10 +433,10 @@ mod tests {
         set(vec![endpoint(pod)]);
         assert_eq!(up(), [true, true, false, true]);
         assert!(matches!(connect("db.shop", 5432).await, Connection::Open(_, at) if at == service));
-        assert!(matches!(connect("db.shop", 5433).await, Connection::Refused(_)), "no port of the service");
+        assert!(matches!(connect("db.shop", 5433).await, Connection::Refused(_)), "the service has no such port");
         assert!(matches!(connect("nobody", 5432).await, Connection::Unknown));
         assert_eq!(network.name_of("127.80.0.2").as_deref(), Some("db.other.svc.cluster.local"));
-        // Outside, there is nothing to connect to.
+        // External addresses are never connected to.
         assert!(matches!(network.route("192.0.2.1", 80), Err(Connection::Outside)));
         set(vec![endpoint("192.0.2.1:5432".parse().unwrap())]);
         assert!(matches!(network.route("db.shop", 5432), Err(Connection::Outside)));

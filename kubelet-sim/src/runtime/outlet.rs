@@ -1,31 +1,31 @@
-//! The output and the messages of a command, on their way to whoever runs it, byte by byte.
+//! Buffers the standard output and standard error of a command on their way to the client.
 
 use std::collections::VecDeque;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::Notify;
 
-/// The number of bytes that may wait before the next command has to.
+/// The number of buffered bytes above which the next command must wait.
 const FULL: usize = 1 << 20;
 
-/// The stream that something is written to.
+/// An output stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stream {
-    /// The output.
+    /// Standard output.
     Output,
-    /// The messages.
+    /// Standard error.
     Errors,
 }
 
-/// The way of what a command writes.
+/// The output buffer of a command.
 #[derive(Debug, Default)]
 pub struct Outlet {
     waiting: Mutex<Waiting>,
-    /// Tells that something waits, or that nothing more comes.
+    /// Notified when data is written or the output ends.
     written: Notify,
-    /// Tells that something was taken.
+    /// Notified when data is read.
     taken: Notify,
 }
 
@@ -37,7 +37,7 @@ struct Waiting {
 }
 
 impl Outlet {
-    /// Adds bytes.
+    /// Appends bytes to a stream.
     pub fn write(&self, stream: Stream, bytes: &[u8]) {
         let mut waiting = self.waiting.lock();
         waiting.bytes = waiting.bytes.saturating_add(bytes.len());
@@ -48,14 +48,14 @@ impl Outlet {
         self.written.notify_one();
     }
 
-    /// Says that nothing more comes.
+    /// Marks the end of the output.
     pub fn end(&self) {
         self.waiting.lock().has_ended = true;
         self.written.notify_one();
     }
 
-    /// Waits for the next piece. `None` if nothing more comes.
-    pub async fn next(&self) -> Option<Piece> {
+    /// Waits for the next chunk. Returns `None` at the end of the output.
+    pub async fn next(&self) -> Option<Chunk> {
         loop {
             {
                 let mut waiting = self.waiting.lock();
@@ -63,7 +63,7 @@ impl Outlet {
                     waiting.bytes = waiting.bytes.saturating_sub(piece.len());
                     self.taken.notify_one();
                     let piece = Bytes::from(piece);
-                    return Some(if stream == Stream::Output { Piece::Stdout(piece) } else { Piece::Stderr(piece) });
+                    return Some(if stream == Stream::Output { Chunk::Stdout(piece) } else { Chunk::Stderr(piece) });
                 }
                 if waiting.has_ended {
                     return None;
@@ -73,7 +73,7 @@ impl Outlet {
         }
     }
 
-    /// Waits until not too much waits.
+    /// Waits until the buffer is below its limit.
     pub async fn has_room(&self) {
         while self.waiting.lock().bytes > FULL {
             self.taken.notified().await;
@@ -99,6 +99,6 @@ mod tests {
             pieces.push(piece);
         }
         let bytes = Bytes::from_static;
-        assert_eq!(pieces, [Piece::Stdout(bytes(b"ab")), Piece::Stderr(bytes(b"c")), Piece::Stdout(bytes(b"d"))]);
+        assert_eq!(pieces, [Chunk::Stdout(bytes(b"ab")), Chunk::Stderr(bytes(b"c")), Chunk::Stdout(bytes(b"d"))]);
     }
 }

@@ -1,6 +1,6 @@
-//! The service data plane: forwards each connection to a service to one of its backends. The backend is random, or
-//! with `sessionAffinity: ClientIP`, the same for each client. As with kube-proxy, a backend that refuses the connection
-//! is the client's misfortune; only `--retry-backends` tries the next one.
+//! The Service data plane, which forwards each connection to one of the Service's backends. The backend is random, or
+//! fixed per client with `sessionAffinity: ClientIP`. As with kube-proxy, the connection fails if the backend refuses
+//! it; only `--retry-backends` tries the next backend.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -22,7 +22,7 @@ use super::network::socket_address;
 const BACKLOG: u32 = 1_024;
 /// A backend that does not accept within this time is skipped, if there are others to try.
 const CONNECT: Duration = Duration::from_secs(1);
-/// How long the only backend may take. Most clients give up sooner.
+/// The connect timeout if there is only one backend to try. Most clients give up sooner.
 const CONNECT_ONLY: Duration = Duration::from_secs(30);
 
 /// How many backends are tried for a connection.
@@ -36,7 +36,7 @@ pub enum Retries {
 
 type Backends = Arc<ArcSwap<Table>>;
 
-/// Where connections to an address go.
+/// The backends of one frontend address.
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Table {
     backends: Vec<SocketAddr>,
@@ -57,7 +57,7 @@ impl Table {
     }
 }
 
-/// Returns the rank of a backend for a client with affinity, who gets the highest one.
+/// Returns the rank of a backend for a client with affinity. The client uses the backend with the highest rank.
 pub fn rank(client: IpAddr, backend: SocketAddr) -> u64 {
     // FNV-1a with a final mix, so that neighbouring addresses are far apart.
     let text = format!("{client} {backend}");
@@ -92,8 +92,8 @@ impl Proxy {
         Self { frontends: HashMap::new(), dialer, retries }
     }
 
-    /// Applies the table: listens on each address with backends, and stops listening on all others. Returns the
-    /// addresses that were not bound as asked, with the reason. Open connections stay open.
+    /// Applies the table: listens on each address that has backends, and stops listening on all others. Returns the
+    /// addresses that could not be bound as requested, with the reason. Existing connections stay open.
     pub fn set(&mut self, ports: &[cri::ServicePort]) -> Vec<cri::Unbound> {
         let mut wanted: HashMap<SocketAddr, (Table, &str)> = HashMap::new();
         for port in ports.iter().filter(|port| !port.udp) {
@@ -134,7 +134,7 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
     socket.listen(BACKLOG)
 }
 
-/// Listens on an address, or on the one that carries it, and says so.
+/// Listens on an address. If its port is privileged, listens on the substitute port instead and also returns a warning.
 fn listen_or_carry(address: SocketAddr) -> std::io::Result<(TcpListener, Option<String>)> {
     match (listen(address), carrier(address)) {
         (Ok(listener), _) => Ok((listener, None)),
@@ -165,13 +165,14 @@ async fn accept(listener: TcpListener, backends: Backends, dialer: Dialer, retri
     }
 }
 
-/// Forwards to the first backend that accepts. If none does, the client sees a reset: the nearest thing to a refusal that
-/// is left once its connection is accepted.
+/// Forwards a connection to the first backend that accepts it. If none does, the client sees a reset, which is the
+/// closest thing to refusing a connection that is already accepted.
 async fn forward((mut client, from): (TcpStream, SocketAddr), backends: Vec<SocketAddr>, dialer: Dialer) {
     let limit = if backends.len() == 1 { CONNECT_ONLY } else { CONNECT };
     for backend in backends {
         if let Ok(Ok(mut server)) = tokio::time::timeout(limit, dialer.connect(backend)).await {
-            // Small requests and answers should not wait for each other. If either side disconnects, both end.
+            // Disable Nagle's algorithm to avoid delaying small messages. If either side disconnects, both connections
+            // close.
             drop(client.set_nodelay(true).and_then(|()| server.set_nodelay(true)));
             let copying = copy_bidirectional(&mut client, &mut server);
             let answered = match (dialer.lines)(backend.ip()) {
@@ -185,7 +186,7 @@ async fn forward((mut client, from): (TcpStream, SocketAddr), backends: Vec<Sock
         }
         dialer.losses.note(from, backend);
     }
-    // Best effort: without it, the client sees the end of the connection.
+    // Best effort: if this fails, the client sees a normal close instead of a reset.
     drop(client.set_zero_linger());
 }
 
@@ -218,7 +219,7 @@ mod tests {
         assert!(kept > 50, "only {kept} of 100 clients kept their backend");
     }
 
-    /// A client's connection to a service whose first backend, in any order, refuses it.
+    /// Connects 40 times to a Service with one live and one dead backend, and returns the number of responses.
     async fn answered(retries: Retries) -> usize {
         let alive = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let gone = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
@@ -234,22 +235,22 @@ mod tests {
                 stream.write_all(b"hello").await.unwrap();
             }
         });
-        let mut answered = 0;
+        let mut responses = 0;
         for _ in 0..40 {
             let mut answer = Vec::new();
             let mut client = TcpStream::connect(address).await.unwrap();
-            // A refusal is a reset.
+            // A refused backend connection reaches the client as a reset.
             let ended = client.read_to_end(&mut answer).await;
             assert_eq!(ended.is_ok(), !answer.is_empty());
-            answered += usize::from(!answer.is_empty());
+            responses += usize::from(!answer.is_empty());
         }
-        answered
+        responses
     }
 
     #[tokio::test]
     async fn a_connection_has_one_backend_unless_the_lucky_way_was_asked_for() {
         let some = answered(Retries::None).await;
-        assert!((5..36).contains(&some), "{some} of 40 connections met the pod that is alive");
+        assert!((5..36).contains(&some), "{some} of 40 connections reached the live pod");
         assert_eq!(answered(Retries::EachBackend).await, 40);
     }
 }

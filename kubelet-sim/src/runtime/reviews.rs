@@ -1,29 +1,29 @@
-//! The webhooks of agnhost, by which Kubernetes' own tests look at admission and conversion. Pure.
+//! The agnhost webhooks that the Kubernetes e2e tests use for admission and conversion. Performs no I/O.
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use serde_json::{Value, json};
 
-/// The path of a webhook that is slow, and how slow.
+/// The path of the slow webhook, and its delay.
 pub const SLOW: &str = "/always-allow-delay-5s";
 pub const DELAY_MILLIS: u64 = 5_000;
 
-/// The label and the key by which a test says what it wants.
+/// The label and data key with which a test selects the webhook's behavior.
 const WISH: &str = "webhook-e2e-test";
 
-/// A judgement of a request.
+/// The decision on an admission request.
 #[derive(Debug, Clone, PartialEq)]
 enum Verdict {
     Allowed,
-    /// The object is changed by this JSON patch.
+    /// The request is allowed with this JSON patch.
     Changed(Value),
-    /// It is refused, with this status.
+    /// The request is denied with this status.
     Denied(Value),
-    /// The answer never comes.
+    /// The webhook never responds.
     Silent,
 }
 
-/// Answers a review that was sent to a path; `None` never comes.
+/// Returns the response to a review sent to `path`, or `None` if the webhook never responds.
 pub fn answer(path: &str, review: &Value) -> Option<Value> {
     let request = review.get("request").unwrap_or(&Value::Null);
     let mut response = match path {
@@ -114,7 +114,7 @@ fn pod(object: &Value) -> Verdict {
     if problems.is_empty() { Verdict::Allowed } else { denied(&problems.join(" ")) }
 }
 
-/// Judges an object by its data. Here the reason says why, and no message does.
+/// Checks an object's data. These webhooks explain a denial in `reason` instead of `message`.
 fn data(object: &Value, is_deletion: bool, what: &str, problem: &str) -> Verdict {
     let reason = match (text(object, &format!("/data/{WISH}")), is_deletion) {
         ("webhook-disallow", false) => format!("{what} {problem}"),
@@ -126,7 +126,7 @@ fn data(object: &Value, is_deletion: bool, what: &str, problem: &str) -> Verdict
     Verdict::Denied(json!({"reason": reason}))
 }
 
-/// Takes an object to its next stage.
+/// Advances an object to its next mutation stage.
 fn staged(object: &Value) -> Verdict {
     let is_on = |key: &str| text(object, &format!("/data/{key}")) == "yes";
     let next = match (is_on("mutation-stage-1"), is_on("mutation-start")) {
@@ -137,7 +137,7 @@ fn staged(object: &Value) -> Verdict {
     Verdict::Changed(json!([{"op": "add", "path": format!("/data/{next}"), "value": "yes"}]))
 }
 
-/// Converts objects whose first version has one field for what the second one has in two: `hostPort`, `host` and `port`.
+/// Converts objects between v1, which has `hostPort`, and v2, which has `host` and `port`.
 fn converted(request: &Value) -> Value {
     let version = text(request, "/desiredAPIVersion");
     let mut objects = request.get("objects").and_then(Value::as_array).cloned().unwrap_or_default();

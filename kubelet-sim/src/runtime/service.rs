@@ -1,4 +1,4 @@
-//! The runtime's gRPC service, behind a socket or in the process of its kubelet.
+//! The runtime's gRPC service, served on a socket or called in the kubelet's process.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +35,7 @@ impl RuntimeService {
         Self { containers: Containers::new(plan), proxy, services: plan.services.clone() }
     }
 
-    /// Kills all containers at once, as the end of the process would.
+    /// Kills all containers immediately, as if the process had exited.
     pub fn end(&self) {
         self.containers.end();
     }
@@ -61,12 +61,12 @@ impl Runtime for RuntimeService {
     async fn exec(&self, request: Request<Streaming<cri::ExecInput>>) -> Result<Response<Self::ExecStream>, Status> {
         let mut input = request.into_inner();
         let Some(Input::Request(command)) = input.message().await?.and_then(|first| first.input) else {
-            return Err(Status::invalid_argument("the first message must say what to run"));
+            return Err(Status::invalid_argument("the first message must specify the command"));
         };
         let (typing, stdin) = mpsc::channel(1);
         let output = self.containers.exec(command, stdin)?;
         tokio::spawn(async move {
-            // It ends with its sender, or with the command.
+            // Runs until the client closes the stream or the command exits.
             while let Ok(Some(cri::ExecInput { input: Some(Input::Stdin(bytes)) })) = input.message().await {
                 if typing.send(bytes).await.is_err() {
                     break;
@@ -111,7 +111,7 @@ impl Runtime for RuntimeService {
     async fn events(&self, _: Request<cri::EventsRequest>) -> Result<Response<Self::EventsStream>, Status> {
         let events = BroadcastStream::new(self.containers.events()).map(|event| match event {
             Ok(container) => Ok(cri::Event { container: Some(Arc::unwrap_or_clone(container)) }),
-            // A kubelet that missed an event reads the state again.
+            // A kubelet that missed an event must resync.
             Err(_) => Err(Status::data_loss("events were missed")),
         });
         Ok(Response::new(events.boxed()))
@@ -140,7 +140,7 @@ impl Runtime for RuntimeService {
     }
 }
 
-/// A runtime that is called and not connected to. Its containers end with it.
+/// An in-process runtime. Dropping it kills its containers.
 pub struct Local {
     service: Arc<RuntimeService>,
 }
@@ -151,10 +151,10 @@ impl Local {
         Self { service: Arc::new(RuntimeService::new(plan)) }
     }
 
-    /// Answers a call.
+    /// Handles a request.
     pub fn answer(&self, request: http::Request<Body>) -> BoxFuture<'static, Result<http::Response<Body>, BoxError>> {
-        let answer = RuntimeServer::from_arc(self.service.clone()).call(request);
-        answer.map(|answer| answer.map_err(|never| match never {})).boxed()
+        let response = RuntimeServer::from_arc(self.service.clone()).call(request);
+        response.map(|response| response.map_err(|never| match never {})).boxed()
     }
 }
 

@@ -1,4 +1,4 @@
-//! Containers whose image is simulated: their start, and commands in them.
+//! Simulated containers: how they start, and how commands run in them.
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use squall_process::carried::{carrier, refused};
 use squall_proto::squall::cri::v1 as cri;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::{mpsc, watch};
 use tokio::time::Instant;
 
@@ -24,27 +24,27 @@ use super::value::readable;
 use crate::catalogue::{Image, Nature};
 use crate::volumes::places::Places;
 
-/// The message about a command that is to end.
+/// The warning about an unsimulated command that is expected to run to completion.
 const NOT_SIMULATED: &str = "is not simulated: it does nothing, and ends at once with exit code 0";
 
 /// A simulated container.
 #[derive(Clone)]
 pub struct Simulated {
-    /// The surroundings of its programs.
+    /// The environment of the container's programs.
     pub place: Surroundings,
-    /// Whether it is a shell that waits for somebody to type.
+    /// Whether the main process is an interactive shell.
     waits: bool,
 }
 
 impl Simulated {
-    /// Returns a container with this id, its program, and sentences on what is not as its pod says.
+    /// Creates a container. Also returns its program, and warnings about behavior that differs from the pod spec.
     pub fn of(
         mut request: cri::StartContainerRequest,
         id: &str,
         image: Image,
         (network, places, second): (Network, Places, Duration),
     ) -> (Self, Program, Vec<String>) {
-        // One with a port is a server, whatever its pod says of restarts.
+        // A container with a port is a server, regardless of its restart policy.
         request.runs_once &= request.ports.is_empty();
         let contents = if image.nature == Nature::Server { Contents::Application } else { Contents::System };
         let files = Files::new(places, &request.pod_uid, &request.name, id, contents);
@@ -54,7 +54,7 @@ impl Simulated {
         let declared = request.ports.first().and_then(|port| u16::try_from(*port).ok());
         let any_port = image.port.is_none().then(|| declared.unwrap_or(Image::USUAL_PORT));
         if matches!(&chosen.program, Program::Server(server) if server.site == Site::Image) {
-            // A real one would write whatever it needs. The files of agnhost are all known.
+            // A real server could write any file. Only the files of agnhost are fully known.
             files.open_up();
         }
         let place = Surroundings {
@@ -74,7 +74,7 @@ impl Simulated {
     pub async fn exec(
         self,
         request: cri::ExecRequest,
-        (stdin, output): (mpsc::Receiver<Bytes>, &mpsc::Sender<Piece>),
+        (stdin, output): (mpsc::Receiver<Bytes>, &mpsc::Sender<Chunk>),
         log: Arc<Log>,
         orders: watch::Sender<Order>,
     ) -> i32 {
@@ -90,11 +90,11 @@ impl Simulated {
             return code;
         }
         orders.send_replace(Order::Leave(code));
-        // Kubernetes: the exit code is that of the container, and attaching to it has succeeded.
+        // As in Kubernetes, the exit code belongs to the container, and the attach itself succeeds.
         0
     }
 
-    /// Returns the message that it has left in a file, and removes its files.
+    /// Returns the termination message, and removes the container's private files.
     pub fn take_message(&self, path: &str) -> String {
         let written = self.place.files.seen_from("/").read(path).map(|value| readable(&value.text).into_owned());
         self.place.files.clear();
@@ -102,7 +102,7 @@ impl Simulated {
     }
 }
 
-/// Says what is not as the pod of a container asks for.
+/// Returns warnings about behavior that differs from the pod spec.
 fn warnings(
     chosen: &Chosen,
     image: &Image,
@@ -128,11 +128,12 @@ fn warnings(
         .collect()
 }
 
-/// Says which of these ports of a pod are served at another one, and what follows if one is taken.
+/// Returns a warning for each port that is served on a substitute port. `if_taken` describes the consequence of a port
+/// that is in use.
 pub fn carried(ip: IpAddr, ports: &[u16], if_taken: &str) -> impl Iterator<Item = String> {
     ports.iter().filter_map(move |port| {
         let address = SocketAddr::new(ip, *port);
-        // Without a listener, the port is free again at once.
+        // The socket never listens, so the port is free again immediately.
         let bound = app::open(address).and_then(|socket| socket.local_addr()).ok()?;
         match carrier(address) {
             _ if bound == address => None,

@@ -1,4 +1,4 @@
-//! The answers of a server to HTTP requests.
+//! The responses of simulated servers to HTTP requests.
 
 use std::time::Duration;
 
@@ -8,37 +8,37 @@ use super::files::{Files, How, Problem};
 use super::value::readable;
 use crate::catalogue::{Answer, Image};
 
-/// The kind of answers.
+/// The behavior of a simulated server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Site {
-    /// As the image's entry in the catalogue says.
+    /// Responds as the image's catalog entry describes.
     Image,
-    /// agnhost's `netexec`: the name of its pod, health, echoes, and its own end.
+    /// agnhost's `netexec`, with endpoints for the host name, health, echo and exit.
     Netexec,
-    /// agnhost's `serve-hostname`: the name of its pod.
+    /// agnhost's `serve-hostname`, which responds with the pod name.
     Hostname,
-    /// agnhost's `test-webserver`: the files of its container.
+    /// agnhost's `test-webserver`, which serves the container's files.
     Files,
-    /// agnhost's `liveness`: healthy for ten seconds.
+    /// agnhost's `liveness`, which is healthy for ten seconds.
     Liveness,
-    /// agnhost's `webhook`: it judges and converts objects.
+    /// agnhost's `webhook`, which admits and converts objects.
     Webhook,
 }
 
-/// A request, as far as an answer depends on it.
+/// The inputs that determine a response.
 #[derive(Clone, Copy)]
 pub struct Request<'a> {
     /// The path without its query: `/healthz`.
     pub path: &'a str,
     /// The query: `msg=hi`.
     pub query: &'a str,
-    /// Its number, counted from 0.
+    /// The zero-based sequence number of the request.
     pub number: u64,
-    /// The address that it comes from.
+    /// The client address.
     pub client: &'a str,
     /// The name of the pod.
     pub pod: &'a str,
-    /// Whether it is a probe's.
+    /// Whether the request is a probe.
     pub is_probe: bool,
     /// A service that the image's probes need and that has no endpoint.
     pub missing: Option<&'a str>,
@@ -48,40 +48,40 @@ pub struct Request<'a> {
     pub files: &'a Files,
 }
 
-/// An answer, and the exit code of a server that ends after it.
+/// A response, and the exit code if the server exits after sending it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Page {
     /// The HTTP status.
     pub status: u16,
     /// The body.
     pub body: String,
-    /// The exit code, if the request ends the server.
+    /// The exit code, if the request stops the server.
     pub exit: Option<i32>,
 }
 
 /// How long `liveness` is healthy.
 const HEALTHY: Duration = Duration::from_secs(10);
 
-/// A file that agnhost has.
+/// A file that the agnhost image contains.
 const CERTIFICATE: &str = "/localhost.crt";
 
 impl Site {
-    /// Puts the files of its image where the server looks for them.
+    /// Creates the image files that the server needs.
     pub fn lay_out(self, files: &Files) {
         if self == Self::Files {
-            // Where nobody may write, it is missing.
+            // On a read-only file system, the file stays missing.
             files.seen_from("/").write(CERTIFICATE, How::Replace).ok();
         }
     }
 
-    /// Answers a request.
+    /// Returns the response to a request.
     #[must_use]
     pub fn answer(self, image: &Image, request: Request<'_>) -> Page {
         let page = |status: u16, body: String| Page { status, body, exit: None };
         match self {
             Self::Image => {
                 if let Some(service) = request.missing.filter(|_| request.is_probe) {
-                    return page(503, format!("{service} does not answer\n"));
+                    return page(503, format!("{service} does not respond\n"));
                 }
                 let is_spared = image.spares_probes && request.is_probe;
                 let failed = !is_spared && image.fail_after_requests.is_some_and(|limit| request.number >= limit);
@@ -92,7 +92,7 @@ impl Site {
             Self::Files => match request.files.seen_from("/").read(request.path) {
                 Ok(value) => page(200, readable(&value.text).into_owned()),
                 Err(Problem::Refused(Errno::NOENT | Errno::NOTDIR)) => page(404, "404 page not found\n".to_owned()),
-                // A folder, or a file of the image.
+                // A directory, or a file of the image.
                 Err(_) => page(200, String::new()),
             },
             Self::Liveness if request.path == "/healthz" && request.age > HEALTHY => {

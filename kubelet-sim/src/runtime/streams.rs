@@ -1,4 +1,4 @@
-//! The streams of a command: what it reads, and where it writes.
+//! The standard streams of a simulated command.
 
 use std::sync::Arc;
 
@@ -10,23 +10,23 @@ use super::log::Log;
 use super::outlet::{Outlet, Stream};
 use super::value::{Basis, Value, bytes_of, readable};
 
-/// The destinations of a command's output.
+/// The destination of a command's output.
 #[derive(Clone)]
 pub enum Sink {
-    /// To the log of its container.
+    /// The container log.
     Log(Arc<Log>),
-    /// To whoever runs it.
+    /// The client that runs the command.
     Outlet(Arc<Outlet>, Stream),
-    /// To another command.
+    /// A buffer, for a pipe or a command substitution.
     Kept(Arc<Mutex<Value>>),
-    /// To a file.
+    /// A file.
     File(Arc<Written>),
-    /// Nowhere.
+    /// The output is discarded.
     Nothing,
 }
 
 impl Sink {
-    /// Writes a text.
+    /// Writes `text`.
     pub fn print(&self, text: &str) {
         match self {
             Self::Log(log) => log.print(&readable(text)),
@@ -37,7 +37,7 @@ impl Sink {
         }
     }
 
-    /// Notes that something would be written that nobody knows.
+    /// Records that unknown output would be written.
     pub fn assume(&self) {
         match self {
             Self::Kept(value) => value.lock().basis = Basis::Assumed,
@@ -46,7 +46,7 @@ impl Sink {
         }
     }
 
-    /// Waits until somebody has read enough of what was written.
+    /// Waits until the client has read enough of the buffered output.
     pub async fn has_room(&self) {
         if let Self::Outlet(outlet, _) = self {
             outlet.has_room().await;
@@ -57,29 +57,29 @@ impl Sink {
 /// The streams of a command.
 #[derive(Clone)]
 pub struct Streams {
-    /// The text that another command or the script passes to it.
+    /// The input from a pipe or a redirection.
     pub input: Option<Arc<Value>>,
-    /// The text that somebody types, if nothing is passed to it.
+    /// The client's input, which is used if `input` is not set.
     pub typed: Option<Arc<Typed>>,
-    /// Its output.
+    /// Standard output.
     pub output: Sink,
-    /// Its messages.
+    /// Standard error.
     pub errors: Sink,
 }
 
 impl Streams {
-    /// Writes both to a log, and reads nothing.
+    /// Creates streams without input that write to a log.
     pub fn to_log(log: &Arc<Log>) -> Self {
         Self { input: None, typed: None, output: Sink::Log(log.clone()), errors: Sink::Log(log.clone()) }
     }
 
-    /// Writes both to whoever runs the command, and reads nothing.
+    /// Creates streams without input that write to the client.
     pub fn to_outlet(outlet: &Arc<Outlet>) -> Self {
         let sink = |stream| Sink::Outlet(outlet.clone(), stream);
         Self { input: None, typed: None, output: sink(Stream::Output), errors: sink(Stream::Errors) }
     }
 
-    /// Reads what somebody types, if it is needed now.
+    /// Reads the client's input into `input`, unless `input` is already set.
     pub async fn read(&mut self) {
         if self.input.is_none()
             && let Some(typed) = &self.typed

@@ -1,4 +1,4 @@
-//! The surroundings of the programs of a container.
+//! The environment in which the programs of a simulated container run.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,53 +11,52 @@ use super::network::Network;
 use super::usage::Meter;
 use crate::catalogue::Image;
 
-/// The surroundings of the programs of a container.
+/// The image, network, files and clock of a simulated container.
 #[derive(Clone)]
 pub struct Surroundings {
-    /// Its image.
     pub image: Arc<Image>,
-    /// The network of its pod.
+    /// The network of the pod.
     pub network: Network,
-    /// How long a second takes in the cluster's time.
+    /// The real duration of one second of cluster time.
     pub second: Duration,
-    /// Its variables.
+    /// The environment variables.
     pub environment: Arc<[cri::Variable]>,
-    /// Its files.
+    /// The file system.
     pub files: Files,
-    /// When it started.
+    /// The start time of the container.
     pub began: Instant,
-    /// Whether it is to end by itself.
+    /// Whether the container is expected to run to completion.
     pub runs_once: bool,
-    /// Counts what it uses.
+    /// Tracks the container's resource usage.
     pub meter: Arc<Meter>,
 }
 
 impl Surroundings {
-    /// Returns the exit code and the output of a command that the image describes.
+    /// Returns the image's predefined exit code and output for a command.
     pub fn described(&self, command: &str) -> Option<(i32, &str)> {
         self.image.exec(command, self.began.elapsed())
     }
 
-    /// Returns how long so many thousandths of a second of the cluster's time take.
+    /// Converts milliseconds of cluster time to real time.
     pub fn lasts(&self, millis: u64) -> Duration {
         let nanos = self.second.as_nanos().saturating_mul(u128::from(millis)) / 1_000;
         Duration::from_nanos(u64::try_from(nanos).unwrap_or(u64::MAX))
     }
 
-    /// Returns how long the container has run, in the cluster's time.
+    /// Returns how long the container has run, in cluster time.
     pub fn age(&self) -> Duration {
         cluster_time(self.began.elapsed(), self.second)
     }
 }
 
-/// Converts a time of the machine to one of the cluster.
+/// Converts real time to cluster time.
 pub fn cluster_time(elapsed: Duration, second: Duration) -> Duration {
     elapsed.checked_div(u32::try_from(second.as_micros()).unwrap_or(0)).unwrap_or_default().saturating_mul(1_000_000)
 }
 
 #[cfg(test)]
 impl Surroundings {
-    /// A container of an image in a pod `p` that is alone in its cluster.
+    /// Creates the environment of a container in a pod `p` in an otherwise empty cluster.
     pub fn alone(image: Image) -> Self {
         Self {
             image: Arc::new(image),

@@ -1,38 +1,38 @@
-//! The line that somebody types, at a terminal or through a pipe. Pure.
+//! Line editing for input from a terminal or a pipe. Performs no I/O.
 
-/// Maximum length of a line (Linux: a terminal takes 4,096 bytes). Keys beyond it are dropped.
+/// The maximum length of a line, as for a Linux terminal. Further keys are dropped.
 const LONGEST: usize = 4_096;
 
-/// The meaning of a key.
+/// The effect of a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Key {
-    /// It belongs to a line that goes on.
+    /// The line is not complete yet.
     More,
     /// A line is complete.
     Line(String),
-    /// Ctrl-C: the command that runs is to end.
+    /// Ctrl-C: interrupt the running command.
     Interrupt,
-    /// Ctrl-D: nothing more will be typed.
+    /// Ctrl-D: end of input.
     End,
 }
 
-/// A line that is being typed.
+/// The line that is being edited.
 #[derive(Debug)]
 pub struct Line {
     text: Vec<u8>,
-    /// Whether a terminal is at the other end, which shows what this tells it to.
+    /// Whether the client is a terminal, which needs its input echoed.
     is_terminal: bool,
-    /// Whether the keys are a sequence that moves the cursor, which is ignored.
+    /// Whether an escape sequence, such as a cursor key, is being skipped.
     in_sequence: bool,
 }
 
 impl Line {
-    /// Begins with an empty line.
+    /// Creates an editor with an empty line.
     pub fn new(is_terminal: bool) -> Self {
         Self { text: Vec::new(), is_terminal, in_sequence: false }
     }
 
-    /// Takes a byte, and adds what the terminal is to show.
+    /// Handles a byte, and appends the terminal's echo to `echo`.
     pub fn take(&mut self, byte: u8, shown: &mut Vec<u8>) -> Key {
         if self.in_sequence {
             self.in_sequence = byte == b'[' || !(0x40..0x7f).contains(&byte);
@@ -65,7 +65,7 @@ impl Line {
         Key::More
     }
 
-    /// Returns the text so far, and begins a new line.
+    /// Returns the current text and starts a new line.
     pub fn finish(&mut self) -> String {
         String::from_utf8_lossy(&std::mem::take(&mut self.text)).into_owned()
     }
@@ -85,7 +85,7 @@ impl Line {
 mod tests {
     use super::*;
 
-    /// Types keys. Returns the lines, and what is shown.
+    /// Types `keys`, and returns the events and the echo.
     fn typed(is_terminal: bool, keys: &str) -> (Vec<Key>, String) {
         let (mut line, mut shown) = (Line::new(is_terminal), Vec::new());
         let typed = keys.bytes().map(|byte| line.take(byte, &mut shown)).filter(|typed| *typed != Key::More);
@@ -99,7 +99,7 @@ mod tests {
         assert_eq!(typed(true, "é\x7f\x7fls\x1b[A\t\r").0, [line("ls")]);
         assert_eq!(typed(true, "é\x7f\x7f").1, "é\x08 \x08");
         assert_eq!(typed(true, "x\x03\x04"), (vec![Key::Interrupt, Key::End], "x^C\r\n".to_owned()));
-        assert_eq!(typed(true, "x\x04\r").0, [line("x")], "the end is at the beginning of a line");
+        assert_eq!(typed(true, "x\x04\r").0, [line("x")], "Ctrl-D only ends the input on an empty line");
         assert_eq!(typed(false, "a\nb\r\n"), (vec![line("a"), line("b\r")], String::new()));
         assert_eq!(typed(true, &("x".repeat(9_000) + "\r")).0, [line(&"x".repeat(LONGEST))]);
     }

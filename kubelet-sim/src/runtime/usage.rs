@@ -1,5 +1,5 @@
-//! How much a container uses: processor time for each request, counted in windows of the cluster's time, and a little
-//! besides. Each window begins where the last one ended, and the first one with the container.
+//! The resource usage of a container: a CPU cost per request plus a small idle cost, counted in consecutive windows of
+//! cluster time. The first window starts with the container.
 
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
@@ -8,14 +8,14 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_proto::squall::cri::v1 as cri;
 use tokio::time::Instant;
 
-/// How many seconds of the cluster's time a window lasts (Kubernetes: `--metric-resolution` of the metrics server).
+/// The length of a window in seconds of cluster time (the `--metric-resolution` of the Kubernetes metrics server).
 const SECONDS: u32 = 15;
-/// What a container uses without requests, in billionths of a processor.
+/// The CPU usage of an idle container, in nanocores.
 const IDLE_NANOS: u128 = 1_000_000;
-/// The memory of a simulated container.
+/// The memory usage of a simulated container.
 const MEMORY_BYTES: i64 = 32 << 20;
 
-/// Counts the processor time of a container.
+/// Measures the CPU and memory usage of a container.
 pub struct Meter {
     began: Instant,
     window: Duration,
@@ -25,16 +25,16 @@ pub struct Meter {
 
 #[derive(Debug, Default)]
 struct Counted {
-    /// The number of the present window, counted from 0.
+    /// The zero-based number of the current window.
     number: u64,
     used: Duration,
-    /// What was used in the window before.
+    /// The CPU time used in the previous window.
     before: Duration,
 }
 
 impl Counted {
     fn turn_to(&mut self, number: u64) {
-        // A request on another thread may have come to a later window already.
+        // A request on another thread may already have advanced to a later window.
         if number > self.number {
             let is_next = self.number.checked_add(1) == Some(number);
             let before = if is_next { self.used } else { Duration::ZERO };
@@ -44,7 +44,7 @@ impl Counted {
 }
 
 impl Meter {
-    /// Begins to count, in a cluster whose seconds last so long.
+    /// Creates a meter. `second` is the real duration of one second of cluster time.
     pub fn new(second: Duration, now: Instant) -> Self {
         Self {
             began: now,
@@ -54,13 +54,13 @@ impl Meter {
         }
     }
 
-    /// Adds what a request costs.
+    /// Adds CPU time.
     pub fn add(&self, cost: Duration, now: Instant) {
         let mut counted = self.counted(now);
         counted.used = counted.used.saturating_add(cost);
     }
 
-    /// Notes how many bytes of memory a real container has now.
+    /// Records the current memory usage of a real container.
     pub fn note_memory(&self, bytes: u64) {
         self.memory.store(i64::try_from(bytes).unwrap_or(i64::MAX), Ordering::Relaxed);
     }
@@ -73,7 +73,7 @@ impl Meter {
         counted
     }
 
-    /// Returns what a container used in its last whole window; `None` if there is none yet.
+    /// Returns the usage in the last complete window, or `None` if there is none yet.
     pub fn usage(&self, container: &cri::Container, now: Instant) -> Option<cri::ContainerUsage> {
         let counted = self.counted(now);
         let (number, used) = (counted.number, counted.before);
@@ -97,8 +97,8 @@ impl Meter {
 mod tests {
     use super::*;
 
-    /// Counts requests of 30 ms at these tenths of a second, in a cluster whose seconds last a tenth. Returns the end of the
-    /// measurement in tenths, and the thousandths of a processor.
+    /// Counts requests of 30 ms at the given tenths of a second, in a cluster where a second lasts 100 ms. Returns the
+    /// end of the measurement in tenths of a second, and the usage in millicores.
     fn used(requests: &[u64], at: u64) -> Option<(i64, i64)> {
         let (began, second) = (Instant::now(), Duration::from_millis(100));
         let meter = Meter::new(second, began);

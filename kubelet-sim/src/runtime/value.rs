@@ -1,26 +1,26 @@
-//! The values that commands pass to each other: texts and exit codes, and whether they are simulated or only assumed.
+//! The strings and exit codes that commands pass to each other. Each is either simulated (known) or assumed (unknown).
 
 use std::borrow::Cow;
 
-/// The length of the longest text in a script. What does not fit is dropped, and nobody knows the text any more.
+/// The maximum length of a string in a script. Excess data is dropped, and the string becomes assumed.
 const LONGEST: usize = 1 << 18;
-/// The length of the longest text that passes through a pipe.
+/// The maximum length of the data that passes through a pipe.
 const LONGEST_PIPED: usize = 1 << 25;
-/// The first of the characters that stand for the bytes of what is no text (Unicode: private use).
+/// The first of the Unicode private use characters that encode non-UTF-8 bytes.
 const BYTES: u32 = 0x10_ff00;
 
-/// The basis of a text or an exit code.
+/// Whether a string or an exit code is known or assumed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Basis {
-    /// The script itself, or a command that is simulated.
+    /// The result comes from the script itself or from a simulated command.
     #[default]
     Simulated,
-    /// A command that is not simulated. Nobody knows its result: it counts as the one that the script hopes for.
+    /// The result comes from an unsimulated command. It is unknown, and is taken to be what the script expects.
     Assumed,
 }
 
 impl Basis {
-    /// The basis of a result that needs both.
+    /// Returns the basis of a result that depends on both inputs.
     pub const fn and(self, other: Self) -> Self {
         match self {
             Self::Simulated => other,
@@ -29,22 +29,22 @@ impl Basis {
     }
 }
 
-/// A text.
+/// A string and its [`Basis`].
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Value {
-    /// The text; empty if it is only assumed that there is one.
+    /// The string, which is empty if it is entirely unknown.
     pub text: String,
-    /// Its basis.
+    /// Whether the string is known.
     pub basis: Basis,
 }
 
 impl Value {
-    /// A text that is known.
+    /// Creates a known value.
     pub fn of(text: impl Into<String>) -> Self {
         Self { text: text.into(), basis: Basis::Simulated }
     }
 
-    /// The content of a file. [`bytes_of`] gives it back, whatever it is.
+    /// Creates a value from arbitrary bytes. [`bytes_of`] restores them.
     pub fn of_bytes(bytes: &[u8]) -> Self {
         let mut text = String::with_capacity(bytes.len());
         let stand_in = |byte: &u8| char::from_u32(BYTES | u32::from(*byte)).unwrap_or(char::REPLACEMENT_CHARACTER);
@@ -59,12 +59,12 @@ impl Value {
         Self::of(text)
     }
 
-    /// Adds a text.
+    /// Appends a string.
     pub fn push(&mut self, text: &str) {
         self.push_up_to(LONGEST, text);
     }
 
-    /// Adds what a command writes for another one.
+    /// Appends the output of a command to a pipe.
     pub fn pipe(&mut self, text: &str) {
         self.push_up_to(LONGEST_PIPED, text);
     }
@@ -77,7 +77,7 @@ impl Value {
         }
     }
 
-    /// Adds a text and what it rests on.
+    /// Appends another value and combines the bases.
     pub fn append(&mut self, other: &Self) {
         self.push(&other.text);
         self.basis = self.basis.and(other.basis);
@@ -88,7 +88,7 @@ fn byte_of(letter: char) -> Option<u8> {
     u32::from(letter).checked_sub(BYTES).and_then(|byte| u8::try_from(byte).ok())
 }
 
-/// Returns the bytes that a text stands for.
+/// Returns the bytes that a string encodes.
 pub fn bytes_of(text: &str) -> Cow<'_, [u8]> {
     if !text.contains(|letter| byte_of(letter).is_some()) {
         return Cow::Borrowed(text.as_bytes());
@@ -103,7 +103,7 @@ pub fn bytes_of(text: &str) -> Cow<'_, [u8]> {
     Cow::Owned(bytes)
 }
 
-/// Returns a text as people can read it.
+/// Returns a string for display, with encoded invalid bytes replaced by U+FFFD.
 pub fn readable(text: &str) -> Cow<'_, str> {
     match bytes_of(text) {
         Cow::Borrowed(_) => Cow::Borrowed(text),
@@ -111,7 +111,7 @@ pub fn readable(text: &str) -> Cow<'_, str> {
     }
 }
 
-/// Returns the text of a word, whatever holds it.
+/// Returns a word as `&str`, regardless of its type.
 pub fn text<T: AsRef<str>>(word: &T) -> &str {
     word.as_ref()
 }
@@ -122,12 +122,12 @@ impl AsRef<str> for Value {
     }
 }
 
-/// How a command ended.
+/// The result of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Outcome {
     /// The exit code.
     pub code: i32,
-    /// Its basis.
+    /// Whether the exit code is known.
     pub basis: Basis,
 }
 
@@ -135,7 +135,7 @@ impl Outcome {
     /// The outcome of a command that is not simulated.
     pub const ASSUMED: Self = Self { code: 0, basis: Basis::Assumed };
 
-    /// An exit code that is known.
+    /// Creates a known outcome.
     pub const fn of(code: i32) -> Self {
         Self { code, basis: Basis::Simulated }
     }

@@ -1,4 +1,4 @@
-//! The variables of a command: those of its container, and those that a script sets.
+//! The variables of a command: the container's environment, and the variables that a script sets.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,13 +8,13 @@ use squall_proto::squall::cri::v1 as cri;
 use super::surroundings::Surroundings;
 use super::value::Value;
 
-/// The largest number of variables that a script may set. Further ones are dropped.
+/// The maximum number of variables that a script may set. Further ones are dropped.
 const MOST: usize = 1_000;
 
-/// The list in which bash keeps what `=~` found: the whole, and then the part in each pair of parentheses.
+/// The array in which bash stores the captures of `=~`: the whole match, then each group.
 pub const MATCHED: &str = "BASH_REMATCH";
 
-/// Returns the name of the variable that stands for one place of that list. Without a place, bash means the first one.
+/// Returns the variable name for one element of [`REMATCH`]. In bash, the bare name refers to element 0.
 pub fn matched(place: &str) -> String {
     if place == "0" { MATCHED.to_owned() } else { format!("{MATCHED}[{place}]") }
 }
@@ -28,7 +28,7 @@ pub struct Variables {
 }
 
 impl Variables {
-    /// The variables that a container begins with.
+    /// Returns the initial variables of a container.
     pub fn of(place: &Surroundings) -> Self {
         Self { environment: place.environment.clone(), pod: place.network.pod().name.clone(), own: Arc::default() }
     }
@@ -41,7 +41,7 @@ impl Variables {
         let found = self.environment.iter().find(|variable| variable.name == name);
         match (found, name) {
             (Some(found), _) => Some(Value::of(&found.value)),
-            // Kubernetes: the name of the pod is that of its host.
+            // As in Kubernetes, the host name defaults to the pod name.
             (None, "HOSTNAME") => Some(Value::of(&self.pod)),
             (None, _) => None,
         }
@@ -58,7 +58,7 @@ impl Variables {
     pub fn listed(&self) -> String {
         let given = self.environment.iter().filter(|variable| !self.own.contains_key(&variable.name));
         let given = given.map(|variable| format!("{}={}\n", variable.name, variable.value));
-        // Bash does not pass a list on to commands.
+        // Bash does not export arrays.
         let own = self.own.iter().filter(|(name, _)| !name.starts_with(MATCHED));
         given.chain(own.map(|(name, value)| format!("{name}={}\n", value.text))).collect()
     }

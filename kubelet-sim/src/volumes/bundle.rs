@@ -1,58 +1,58 @@
-//! The facts about a container's files that a runtime needs (OCI calls them the bundle). The kubelet writes it, and the
-//! runtime reads it when something first looks at the container's files. A container without volumes has none.
+//! The description of a container's mounts that the runtime needs (the bundle, in OCI terms). The kubelet writes it,
+//! and the runtime reads it when the container's files are first used. A container without volumes has no bundle.
 
 use std::io;
 use std::path::Path;
 
 use serde::{Deserialize, Serialize};
 
-/// The folder in which a container finds the token of its service account.
+/// The mount path of the service account token.
 pub const ACCOUNT: &str = "/run/secrets/kubernetes.io/serviceaccount";
 
-/// The files of a container.
+/// The file system settings of a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Bundle {
-    /// The folders that it mounts.
+    /// The volume mounts.
     pub mounts: Vec<Mount>,
-    /// The folder that its commands begin in; empty for that of its image.
+    /// The working directory, or empty for the image's default.
     pub working_folder: String,
-    /// Whether it may write only to its volumes.
+    /// Whether only the volumes are writable.
     pub is_read_only: bool,
 }
 
-/// A folder or a file of the machine, as a container sees it.
+/// A host directory or file that is mounted into a container.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub struct Mount {
-    /// The path in the container: `/etc/config`.
+    /// The mount path in the container, such as `/etc/config`.
     pub at: String,
-    /// The folder of the volume.
+    /// The directory of the volume.
     pub folder: String,
-    /// The folder or the file in it that is mounted; empty for the whole volume.
+    /// The path inside the volume to mount, or empty for the whole volume.
     pub inside: String,
-    /// Whether the container may not write to it.
+    /// Whether the mount is read-only.
     pub is_read_only: bool,
-    /// The writer of its files.
+    /// Who writes the volume's files.
     pub filled: Filled,
-    /// Whether a real one would be kept in memory.
+    /// Whether a real node would keep the volume in memory.
     pub is_in_memory: bool,
-    /// The size of an empty volume that names one.
+    /// The `sizeLimit` of an `emptyDir` volume.
     pub bytes: Option<u64>,
-    /// Whether it is a file if it has to be made.
+    /// Whether a missing path is created as a file instead of a directory.
     pub is_file: bool,
 }
 
-/// The writer of a volume's files.
+/// Who writes the files of a volume.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub enum Filled {
-    /// The containers that mount it. It begins empty.
+    /// The containers that mount the volume. It starts empty.
     #[default]
     Containers,
-    /// The kubelet alone.
+    /// Only the kubelet.
     Kubelet,
-    /// Also others, which nobody knows: the folders of a node, or of a server.
+    /// Unknown writers as well, as for a `hostPath` or NFS volume.
     Others,
 }
 
@@ -63,7 +63,7 @@ impl Bundle {
         serde_json::from_slice(&bytes).map_err(io::Error::other)
     }
 
-    /// Writes the bundle, unless there is nothing to say.
+    /// Writes the bundle, unless it is empty.
     pub fn write(&self, path: &Path) -> io::Result<()> {
         if *self == Self::default() {
             return Ok(());
@@ -75,7 +75,7 @@ impl Bundle {
     }
 }
 
-/// Returns a path without its detours: `/etc/../a//b/` is `/a/b`, and the root is empty.
+/// Normalizes a path: `/etc/../a//b/` becomes `/a/b`, and the root becomes the empty string.
 pub fn plain(path: &str) -> String {
     let mut names: Vec<&str> = Vec::new();
     for name in path.split('/') {
@@ -88,7 +88,7 @@ pub fn plain(path: &str) -> String {
     names.iter().map(|name| format!("/{name}")).collect()
 }
 
-/// Returns the place of a mount in a container. In most images, `/var/run` is a link to `/run`.
+/// Returns the canonical mount path in a container. In most images, `/var/run` is a link to `/run`.
 pub fn place(path: &str) -> String {
     let path = plain(path);
     match path.strip_prefix("/var/run") {

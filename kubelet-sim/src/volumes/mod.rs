@@ -1,8 +1,8 @@
-//! The volumes of a pod. What is in them is decided here, from the pod and the objects that it names.
+//! Pod volumes. Their contents are computed from the pod and the objects that it refers to.
 //!
-//! `sources` says which objects a pod needs, and `payload` which files become of them. `mounts` says where a container
-//! sees which folder, and its kubelet writes that into a `bundle` for its runtime. `places` has the folders, and `writer`
-//! fills one.
+//! `sources` lists the objects that a pod needs, and `payload` turns them into files. `mounts` computes the mounts of a
+//! container, which the kubelet writes into a `bundle` for the runtime. `paths` defines the directory layout, and
+//! `writer` updates a directory atomically.
 
 pub mod bundle;
 pub mod mounts;

@@ -1,4 +1,4 @@
-//! The folders that a container sees, and their paths. Pure.
+//! Computes the mounts of a container. Performs no I/O.
 
 use std::collections::BTreeMap;
 
@@ -13,34 +13,34 @@ use crate::environment::{expand_with, whole};
 /// A volume that is ready to be mounted.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Ready {
-    /// Its folder.
+    /// The directory of the volume.
     pub folder: String,
-    /// The path in there; empty for the whole folder.
+    /// The path inside the directory, or empty for the whole directory.
     pub inside: String,
-    /// The writer of its files.
+    /// Who writes the volume's files.
     pub filled: Filled,
-    /// Whether nobody may write to it.
+    /// Whether the volume is read-only.
     pub is_read_only: bool,
-    /// Whether a real one would be kept in memory.
+    /// Whether a real node would keep the volume in memory.
     pub is_in_memory: bool,
-    /// The size of an empty volume that names one.
+    /// The `sizeLimit` of an `emptyDir` volume.
     pub bytes: Option<u64>,
-    /// Whether it is a file if it has to be made.
+    /// Whether a missing path is created as a file instead of a directory.
     pub is_file: bool,
-    /// Its files, if the kubelet fills it.
+    /// The files, if the kubelet writes them.
     pub payload: Payload,
 }
 
-/// The files of a container, and what has to be written for it alone.
+/// The mounts of a container, and the files that must be written for this container only.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Mounted {
     /// The bundle.
     pub bundle: Bundle,
-    /// Parts of volumes, by their folders. A container keeps them as they are when it starts.
+    /// The `subPath` copies of kubelet-written volumes, by directory. They are not updated after the container starts.
     pub parts: BTreeMap<String, Payload>,
 }
 
-/// Returns the volumes of a pod by their names, or why one of them cannot be mounted on a node.
+/// Returns the volumes of a pod by name, or the reason why one cannot be mounted on the node.
 pub fn volumes(made: Made<'_>, node: &str) -> Result<BTreeMap<String, Ready>, String> {
     let mut volumes = BTreeMap::new();
     for volume in mounted(made.pod) {
@@ -59,7 +59,7 @@ pub fn volumes(made: Made<'_>, node: &str) -> Result<BTreeMap<String, Ready>, St
     Ok(volumes)
 }
 
-/// Returns a volume that containers or others fill.
+/// Returns a volume whose files the kubelet does not write.
 fn folder_of(made: Made<'_>, volume: &Volume, node: &str) -> Result<Ready, String> {
     let (pod, source) = (made.pod, &volume.volume_source);
     let own = || places::of_pod(&pod.metadata.uid, &volume.name);
@@ -73,7 +73,7 @@ fn folder_of(made: Made<'_>, volume: &Volume, node: &str) -> Result<Ready, Strin
         return Ok(Ready { is_in_memory: empty.medium == "Memory", bytes, ..ready(own(), Filled::Containers) });
     }
     if let Some(host) = &source.host_path {
-        // Containers write there too, and may have left links on the way.
+        // Keep the path relative to the node's directory, because containers may have left links along it.
         let inside = plain(&host.path);
         let is_new = host.r#type.as_deref() == Some("DirectoryOrCreate") && is_temporary(&inside);
         let filled = if is_new { Filled::Containers } else { Filled::Others };
@@ -87,7 +87,7 @@ fn folder_of(made: Made<'_>, volume: &Volume, node: &str) -> Result<Ready, Strin
     Ok(ready(own(), Filled::Others))
 }
 
-/// Whether a folder of a node is one for temporary files, where nothing is that no container made.
+/// Returns whether a host path is below a temporary directory, which only contains what containers created.
 fn is_temporary(path: &str) -> bool {
     ["tmp/", "var/tmp/"].iter().any(|folder| path.trim_start_matches('/').starts_with(folder))
 }
@@ -97,11 +97,11 @@ fn ready(folder: String, filled: Filled) -> Ready {
     Ready { folder, inside, filled, is_read_only: false, is_in_memory: false, bytes: None, is_file: false, payload }
 }
 
-/// Returns the persistent volume behind a claim.
+/// Returns the name of the persistent volume that is bound to a claim.
 fn bound(made: Made<'_>, volume: &Volume, name: &str) -> Result<String, String> {
     let namespace = &made.pod.metadata.namespace;
     let problem = match made.objects.claims.get(name) {
-        // Whoever has it already keeps it.
+        // A running pod keeps a claim that is being deleted.
         Some(Ok(Some(claim))) if claim.is_deleted && made.pod.status.phase != "Running" => {
             "PVC is being deleted".to_owned()
         }
@@ -119,7 +119,7 @@ fn bound(made: Made<'_>, volume: &Volume, name: &str) -> Result<String, String> 
     ))
 }
 
-/// Returns the files of a container, or what is wrong with its mounts. The volumes go by their names.
+/// Returns the mounts of a container, or an error message. `volumes` is keyed by volume name.
 pub fn mounts(
     uid: &str,
     container: &Container,
@@ -136,7 +136,7 @@ pub fn mounts(
         let is_part = !inside.is_empty() && volume.filled == Filled::Kubelet;
         let (folder, inside) = if is_part {
             let (folder, files) = (places::of_part(uid, &container.name, index), part(&volume.payload, &inside));
-            // One file is mounted as a file.
+            // A single file is mounted as a file.
             let name = inside.rsplit('/').next().unwrap_or_default().to_owned();
             let is_file = volume.payload.contains_key(plain(&inside).trim_start_matches('/'));
             mounted.parts.insert(folder.clone(), files);
@@ -158,7 +158,7 @@ pub fn mounts(
     Ok(mounted)
 }
 
-/// Returns the path in its volume that a container mounts; empty for the whole volume.
+/// Returns the expanded `subPath` of a mount, or an empty string for the whole volume.
 fn inside(mount: &VolumeMount, variables: &[(String, String)]) -> Result<String, String> {
     let mut path = mount.sub_path.clone();
     if !mount.sub_path_expr.is_empty() {
@@ -284,7 +284,7 @@ mod tests {
             (mount("map", ""), Ok("/x m \"\" ")),
             (mount("map", "a"), Ok("/x pods/u/parts/c-0 \"a\" a")),
             (mount("map", "b"), Ok("/x pods/u/parts/c-0 \"\" c")),
-            // Kubernetes: of a key that is missing, there is an empty folder.
+            // As in Kubernetes, a missing key results in an empty directory.
             (mount("map", "z"), Ok("/x pods/u/parts/c-0 \"\" ")),
             (mount("data", "a/b/"), Ok("/x d \"a/b\" ")),
             (json!({"name": "data", "mountPath": "/x", "subPathExpr": "logs/$(POD)"}), Ok("/x d \"logs/p-0\" ")),

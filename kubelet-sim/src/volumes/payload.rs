@@ -1,4 +1,5 @@
-//! The files of volumes that a kubelet fills: config maps, secrets, tokens, and fields of the pod. Pure.
+//! Computes the files of the volumes that the kubelet writes: config maps, secrets, tokens and downward API fields.
+//! Performs no I/O.
 
 use std::collections::BTreeMap;
 
@@ -10,36 +11,37 @@ use super::bundle::plain;
 use super::sources::{Objects, Read, Wanted};
 use crate::environment::{Downward, of_field, of_resource};
 
-/// How long a token is valid, in seconds, unless its volume says otherwise.
+/// The default lifetime of a projected token, in seconds.
 pub const LIFETIME: i64 = 3_600;
-/// The mode of files, unless their volume says otherwise.
+/// The default file mode.
 const MODE: i32 = 0o644;
 
-/// A file.
+/// A file in a volume.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct File {
-    /// Its content.
+    /// The content.
     pub data: Vec<u8>,
-    /// Its permissions.
+    /// The permission bits.
     pub mode: u32,
 }
 
-/// The files of a volume, by their paths in it.
+/// The files of a volume, by relative path.
 pub type Payload = BTreeMap<String, File>;
 
-/// The sources of files.
+/// The inputs from which volume files are computed.
 #[derive(Clone, Copy)]
 pub struct Made<'a> {
     /// The pod.
     pub pod: &'a Pod,
-    /// The objects that it names.
+    /// The objects that the pod refers to.
     pub objects: &'a Objects,
-    /// The values that its object does not have.
+    /// The downward API values that do not come from the pod object.
     pub downward: Downward<'a>,
 }
 
 impl Made<'_> {
-    /// Returns the files of a volume, or why it cannot be set up; `None` if the kubelet does not fill it.
+    /// Returns the files of a volume or the reason why it cannot be set up, or `None` if the kubelet does not write
+    /// this volume.
     pub fn payload(&self, volume: &Volume) -> Option<Result<Payload, String>> {
         let source = &volume.volume_source;
         let payload = if let Some(map) = &source.config_map {
@@ -56,7 +58,7 @@ impl Made<'_> {
         Some(payload.map(|payload| self.owned(payload)))
     }
 
-    /// Puts several sources into one volume. A later file replaces an earlier one of its name.
+    /// Combines the sources of a projected volume. A later file replaces an earlier one with the same name.
     fn all(&self, sources: &[VolumeProjection], mode: Option<i32>) -> Result<Payload, String> {
         let (mut payload, mut problems) = (Payload::new(), Vec::new());
         for source in sources {
@@ -69,7 +71,7 @@ impl Made<'_> {
             } else if let Some(token) = &source.service_account_token {
                 self.token(token, mode)
             } else {
-                // Certificates of others: nothing here issues them.
+                // Skip certificate sources, which Squall does not issue.
                 continue;
             };
             match part {
@@ -87,7 +89,7 @@ impl Made<'_> {
     fn config_map(&self, name: &str, rule: Rule<'_>) -> Result<Payload, String> {
         let contents = |map: &ConfigMap| -> BTreeMap<String, Vec<u8>> {
             let texts = map.data.iter().map(|(key, text)| (key.clone(), text.clone().into_bytes()));
-            // Kubernetes: a key is in one of them at most.
+            // Kubernetes allows each key in only one of the two maps.
             map.binary_data.clone().into_iter().chain(texts).collect()
         };
         let missing = |key: &str| format!("configmap references non-existent config key: {key}");
@@ -104,7 +106,7 @@ impl Made<'_> {
         let seconds = token.expiration_seconds.unwrap_or(LIFETIME);
         let issued = self.objects.tokens.get(&Wanted { audience: token.audience.clone(), seconds });
         let text = issued.cloned().unwrap_or_else(|| Err("no token was requested".to_owned()))?;
-        // Kubernetes: a token is for its user alone, if the pod names one.
+        // As in Kubernetes, only the owner can read the token if the pod sets a user or group.
         let context = self.pod.spec.security_context.as_ref();
         let has_user = context.is_some_and(|context| context.fs_group.is_some() || context.run_as_user.is_some());
         let mode = if has_user { 0o600 } else { mode_of(mode) };
@@ -128,7 +130,7 @@ impl Made<'_> {
                 }
                 (None, None) => String::new(),
             };
-            // Kubernetes sorts the lines, whatever they are.
+            // Kubernetes sorts the lines of every downward API file.
             let mut lines: Vec<&str> = text.split('\n').collect();
             lines.sort_unstable();
             let data = lines.join("\n").into_bytes();
@@ -137,7 +139,7 @@ impl Made<'_> {
         Ok(payload)
     }
 
-    /// Kubernetes: what belongs to a group can be read by it.
+    /// Makes the files group-readable if the pod sets `fsGroup`, as Kubernetes does.
     fn owned(&self, mut payload: Payload) -> Payload {
         if self.pod.spec.security_context.as_ref().is_some_and(|context| context.fs_group.is_some()) {
             payload.values_mut().for_each(|file| file.mode |= 0o440);
@@ -146,7 +148,7 @@ impl Made<'_> {
     }
 }
 
-/// Finds an object. `None` if it may be missing and is.
+/// Looks up an object. Returns `None` if it is optional and missing.
 fn found<'a, T>(
     all: &'a BTreeMap<String, Read<T>>,
     kind: &str,
@@ -161,10 +163,10 @@ fn found<'a, T>(
     }
 }
 
-/// The choice among the keys of an object.
+/// Selects which keys of an object become files.
 #[derive(Clone, Copy)]
 struct Rule<'a> {
-    /// The keys that become files; all if there are none.
+    /// The keys to project, or empty for all keys.
     items: &'a [KeyToPath],
     mode: Option<i32>,
     is_optional: bool,
@@ -204,12 +206,12 @@ fn mode_of(mode: Option<i32>) -> u32 {
     u32::try_from(mode.unwrap_or(MODE)).unwrap_or_default() & 0o777
 }
 
-/// Returns a path in a volume without detours, so that it stays in there.
+/// Normalizes a path so that it stays inside the volume.
 fn relative(path: &str) -> String {
     plain(path).trim_start_matches('/').to_owned()
 }
 
-/// Returns the part of a volume that is below a path in it: its files, or the one file that it is.
+/// Returns the part of a volume at `path`: the files below it, or the single file that it names.
 pub fn part(payload: &Payload, path: &str) -> Payload {
     let path = relative(path);
     if path.is_empty() {
@@ -253,7 +255,7 @@ mod tests {
         }
     }
 
-    /// Returns the files of a volume as in `a=1 644`, or the problem.
+    /// Formats the files of a volume as `a=1 644`, or returns the error.
     fn files(volume: &Value, context: &Value) -> String {
         let pod: Pod = serde_json::from_value(json!({
             "metadata": {"name": "p", "labels": {"b": "2", "a": "1\n"}, "annotations": {"x": "z\ny"}},

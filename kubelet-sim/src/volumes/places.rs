@@ -1,85 +1,86 @@
-//! The places of pods' files, below the folder of the cluster. The kubelet and the runtime of a node both go by this.
+//! The layout of pod files below the cluster directory. The kubelet and the runtime of a node both use it.
 
 use std::path::{Path, PathBuf};
 
-/// The folder for data, in the working directory of every process of a cluster.
+/// The data directory, relative to the working directory of every cluster process.
 const DATA: &str = "data";
 
-/// The folders of volumes and containers.
+/// The host directories of volumes and containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Places {
     root: PathBuf,
 }
 
 impl Places {
-    /// The folders of the cluster whose folder this process works in.
+    /// Returns the layout of the cluster whose directory is the current working directory.
     pub fn of_cluster() -> Self {
         Self::within(DATA)
     }
 
-    /// The same folders below another one.
+    /// Returns the layout below `root`.
     pub fn within(root: impl Into<PathBuf>) -> Self {
         Self { root: root.into() }
     }
 
-    /// Returns the path of a folder that a [`Mount`](super::bundle::Mount) names.
+    /// Returns the path of a directory that a [`Mount`](super::bundle::Mount) refers to.
     pub fn path(&self, folder: &str) -> PathBuf {
         self.root.join(folder)
     }
 
-    /// Returns the folder with everything of a pod.
+    /// Returns the directory that contains all files of a pod.
     pub fn pod(&self, uid: &str) -> PathBuf {
         self.path(&format!("pods/{}", one(uid)))
     }
 
-    /// Returns the folder that says which volumes are attached to a node.
+    /// Returns the directory that records the volumes attached to a node.
     pub fn attached(&self, node: &str) -> PathBuf {
         self.path(&format!("attached/{}", one(node)))
     }
 
-    /// Returns the file with the bundle of a container.
+    /// Returns the path of a container's bundle.
     pub fn bundle(&self, uid: &str, container: &str) -> PathBuf {
         self.pod(uid).join(format!("{}.json", one(container)))
     }
 
-    /// Returns the folder for the files that a container writes outside of its volumes.
+    /// Returns the directory for the files that a container writes outside its volumes.
     pub fn own(&self, uid: &str, id: &str) -> PathBuf {
         self.pod(uid).join("containers").join(one(id))
     }
 }
 
-/// Returns the folder of a volume that ends with its pod.
+/// Returns the directory of a volume that is deleted with its pod.
 pub fn of_pod(uid: &str, volume: &str) -> String {
     format!("pods/{}/volumes/{}", one(uid), one(volume))
 }
 
-/// Returns the folder with the part of a volume that a container mounts, as that was when the container started.
+/// Returns the directory with the `subPath` copy that was made when the container started.
 pub fn of_part(uid: &str, container: &str, mount: usize) -> String {
     format!("pods/{}/parts/{}-{mount}", one(uid), one(container))
 }
 
-/// Returns the folder with the token of a pod's service account.
+/// Returns the directory with a pod's service account token.
 pub fn of_account(uid: &str) -> String {
     format!("pods/{}/account", one(uid))
 }
 
-/// Returns the folder of a persistent volume. All nodes of a host share it.
+/// Returns the directory of a persistent volume. All nodes on a host share it.
 pub fn of_claim(volume: &str) -> String {
     format!("volumes/{}", one(volume))
 }
 
-/// Returns the folder with the files of a node.
+/// Returns the directory that backs a node's `hostPath` volumes.
 pub fn of_node(node: &str) -> String {
     format!("hosts/{}", one(node))
 }
 
-/// Returns the mark of a volume into which something has written that is not simulated.
+/// Returns the marker file that indicates that an unsimulated command may have written to a volume.
 pub fn mark(folder: &Path) -> PathBuf {
     let name = folder.file_name().unwrap_or_default().to_string_lossy().into_owned();
     folder.with_file_name(format!(".{name}.open"))
 }
 
-/// Returns a name as that of one folder. An apiserver accepts no other names, but this need not trust it.
+/// Makes a name safe to use as one path component. API servers only accept such names, but this code does not rely on
+/// that.
 pub fn one(name: &str) -> String {
     if matches!(name, "" | "." | "..") { "_".to_owned() } else { name.replace(['/', '\0'], "_") }
 }

@@ -1,4 +1,4 @@
-//! The objects that the volumes of a pod are made of. Pure.
+//! The source objects of a pod's volumes. Performs no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -6,32 +6,32 @@ use squall_api::core::v1::{ConfigMap, Pod, Secret, Volume};
 
 use super::payload::LIFETIME;
 
-/// The objects that a pod needs before its containers start, by their names.
+/// The objects that a pod needs before its containers start, by name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Sources<'a> {
     /// Config maps.
     pub config_maps: BTreeSet<&'a str>,
     /// Secrets.
     pub secrets: BTreeSet<&'a str>,
-    /// Tokens of its service account.
+    /// Service account tokens.
     pub tokens: BTreeSet<Wanted>,
     /// Claims.
     pub claims: BTreeSet<String>,
 }
 
-/// A token that a pod wants.
+/// The parameters of a service account token.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Wanted {
-    /// Whom it is for; empty for the apiservers.
+    /// The audience, or empty for the API servers.
     pub audience: String,
-    /// How long it is valid, in seconds.
+    /// The lifetime in seconds.
     pub seconds: i64,
 }
 
-/// An object as it was read: `None` if there is none, and an error if nobody could tell.
+/// The result of reading an object: `None` if it does not exist, or an error if the read failed.
 pub type Read<T> = Result<Option<T>, String>;
 
-/// The objects as they were read.
+/// The source objects that were read.
 #[derive(Debug, Default)]
 pub struct Objects {
     /// Config maps.
@@ -44,18 +44,18 @@ pub struct Objects {
     pub claims: BTreeMap<String, Read<Claim>>,
 }
 
-/// A claim, as far as a kubelet cares.
+/// The parts of a `PersistentVolumeClaim` that the kubelet needs.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Claim {
-    /// The volume that it is bound to; empty as long as there is none.
+    /// The bound volume, or empty if the claim is not bound.
     pub volume: String,
-    /// The name of the volume in the status of its node, if it has to be attached there first.
+    /// The name of the volume in the node status, if it must be attached first.
     pub attached_as: Option<String>,
-    /// Whether it is to be deleted.
+    /// Whether the claim is being deleted.
     pub is_deleted: bool,
 }
 
-/// Returns the volumes that a container of the pod mounts. Kubernetes: the others are not set up.
+/// Returns the volumes that at least one container mounts. As in Kubernetes, other volumes are not set up.
 pub fn mounted(pod: &Pod) -> impl Iterator<Item = &Volume> {
     pod.spec.volumes.iter().filter(|volume| {
         let mut containers = pod.spec.init_containers.iter().chain(&pod.spec.containers);
@@ -63,11 +63,11 @@ pub fn mounted(pod: &Pod) -> impl Iterator<Item = &Volume> {
     })
 }
 
-/// Returns the claim that a volume stands for.
+/// Returns the name of the claim behind a volume.
 pub fn claim_of(pod: &Pod, volume: &Volume) -> Option<String> {
     let source = &volume.volume_source;
     let named = source.persistent_volume_claim.as_ref().map(|claim| claim.claim_name.clone());
-    // Kubernetes: a claim that lives as long as its pod is named for both.
+    // Kubernetes names the claim of an ephemeral volume after the pod and the volume.
     named.or_else(|| source.ephemeral.as_ref().map(|_| format!("{}-{}", pod.metadata.name, volume.name)))
 }
 
@@ -91,13 +91,13 @@ pub fn sources(pod: &Pod) -> Sources<'_> {
     found
 }
 
-/// Returns what the status of a node calls those volumes of a pod that have to be attached.
+/// Returns the names, as used in the node status, of the pod's volumes that must be attached.
 pub fn attached(pod: &Pod, objects: &Objects) -> BTreeSet<String> {
     let claims = mounted(pod).filter_map(|volume| objects.claims.get(&claim_of(pod, volume)?)?.as_ref().ok()?.as_ref());
     claims.filter_map(|claim| claim.attached_as.clone()).collect()
 }
 
-/// Whether what is in the volumes of a pod can change while it runs.
+/// Returns whether the contents of a pod's volumes can change while it runs.
 pub fn changes(pod: &Pod) -> bool {
     mounted(pod).any(|volume| {
         let source = &volume.volume_source;

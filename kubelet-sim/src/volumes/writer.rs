@@ -1,5 +1,5 @@
-//! Fills volumes as kubelets do: all files of a volume change at the same moment, since they are links through `..data`, and
-//! that is a link which is replaced (Kubernetes: `AtomicWriter`).
+//! Updates a volume atomically, like the Kubernetes `AtomicWriter`. Each file is a link through `..data`, which is
+//! itself a link that is replaced in one step.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Permissions};
@@ -11,12 +11,12 @@ use jiff::Timestamp;
 
 use super::payload::Payload;
 
-/// The link to the folder that has the files.
+/// The link to the directory with the current files.
 const DATA: &str = "..data";
-/// The link that replaces it.
+/// The temporary link that is renamed to replace it.
 const NEXT: &str = "..data_tmp";
 
-/// Lets a folder have these files and no others. Returns whether that changed anything.
+/// Makes `dir` contain exactly the files of `payload`. Returns whether anything changed.
 pub fn write(folder: &Path, payload: &Payload, now: Timestamp) -> io::Result<bool> {
     let data = folder.join(DATA);
     let old = existing(fs::read_link(&data))?.map(|link| folder.join(link));
@@ -34,7 +34,7 @@ pub fn write(folder: &Path, payload: &Payload, now: Timestamp) -> io::Result<boo
             _ => {}
         }
     }
-    // One may be left from a kubelet that was killed.
+    // A killed kubelet may have left this link behind.
     existing(fs::remove_file(folder.join(NEXT)))?;
     symlink(&name, folder.join(NEXT))?;
     fs::rename(folder.join(NEXT), &data)?;
@@ -51,7 +51,7 @@ pub fn write(folder: &Path, payload: &Payload, now: Timestamp) -> io::Result<boo
     Ok(true)
 }
 
-/// Replaces a folder by one with these files.
+/// Replaces a directory with one that contains the files of `payload`.
 pub fn replace(folder: &Path, payload: &Payload) -> io::Result<()> {
     existing(fs::remove_dir_all(folder))?;
     fill(folder, payload)
@@ -65,13 +65,13 @@ fn fill(folder: &Path, payload: &Payload) -> io::Result<()> {
             fs::create_dir_all(parent)?;
         }
         fs::write(&path, &file.data)?;
-        // In a container, root reads everything. Here it may be somebody else who does it.
+        // Keep the file readable: root can read everything in a container, but this process may not be root.
         fs::set_permissions(&path, Permissions::from_mode(file.mode | 0o400))?;
     }
     Ok(())
 }
 
-/// Returns what something led to; `None` if it was not there.
+/// Converts a "not found" error to `None`.
 fn existing<T>(result: io::Result<T>) -> io::Result<Option<T>> {
     match result {
         Ok(found) => Ok(Some(found)),
@@ -85,7 +85,7 @@ fn is_same(contents: &BTreeMap<String, Vec<u8>>, payload: &Payload) -> bool {
         && contents.iter().all(|(path, data)| payload.get(path).is_some_and(|file| file.data == *data))
 }
 
-/// Reads all files below a folder.
+/// Reads all files below a directory.
 fn contents(folder: &Path) -> io::Result<BTreeMap<String, Vec<u8>>> {
     let (mut found, mut folders) = (BTreeMap::new(), vec![folder.to_owned()]);
     while let Some(next) = folders.pop() {
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
     use crate::volumes::payload::File;
 
-    /// Returns the names in a folder, each with its content or the link that it is.
+    /// Lists the entries of a directory, with the targets of links.
     fn seen(folder: &Path) -> Vec<String> {
         let entries = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap());
         let mut seen: Vec<String> = entries
@@ -140,7 +140,7 @@ mod tests {
         let before = fs::read_link(folder.join(DATA)).unwrap();
         assert!(!write(&folder, &first, at(2)).unwrap());
         assert_eq!(fs::read_link(folder.join(DATA)).unwrap(), before, "nothing changed");
-        // A kubelet was killed while it replaced the link.
+        // Simulate a kubelet that was killed while replacing the link.
         symlink("nowhere", folder.join(NEXT)).unwrap();
         assert!(write(&folder, &payload(&[("b/c", "4"), ("e", "5")]), at(3)).unwrap());
         assert_eq!(seen(&folder), ["..data", "b -> ..data/b", "e -> ..data/e", "the files"]);

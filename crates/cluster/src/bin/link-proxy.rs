@@ -1,4 +1,4 @@
-//! The process that carries the links of a cluster.
+//! The entry point of the `link-proxy` binary, which proxies the links of a cluster.
 
 use std::process::ExitCode;
 

@@ -1,5 +1,5 @@
-//! The folder of each host: certificates, the command lines of its members, its routes, and a unit for systemd. It has what
-//! the members of this host need, and nothing that opens more.
+//! The directory of each host: certificates, the command lines of its members, its routes, and a systemd unit. It
+//! contains only the credentials that the host's members need.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -22,9 +22,9 @@ use crate::folder::{data, raft_id, runtime_socket};
 use crate::member::{MemberName, Role};
 use crate::pki::{APISERVER, Authority, TOKENS, keep_token_key};
 
-/// The file that says what runs on a host.
+/// The file that describes what runs on a host.
 pub const HOST: &str = "host.json";
-/// Where the unit expects the folder and the program.
+/// The paths at which the systemd unit expects the host directory and the binary.
 const INSTALLED: [&str; 2] = ["/etc/squall", "/usr/bin/squall"];
 
 /// The members that run on a host.
@@ -33,27 +33,28 @@ const INSTALLED: [&str; 2] = ["/etc/squall", "/usr/bin/squall"];
 pub struct Duties {
     /// The name of the host.
     pub host: String,
-    /// Its members, in the order in which they are started.
+    /// The members, in start order.
     pub members: Vec<Duty>,
-    /// Its apiserver, if the group has to take it in.
+    /// The host's API server, if it must be added to an existing Raft group.
     pub newcomer: Option<Newcomer>,
     /// The URLs of all apiservers.
     pub apiservers: Vec<String>,
 }
 
-/// A member of a host.
+/// A member that runs on a host.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Duty {
-    /// Its name.
+    /// The member name.
     pub name: MemberName,
-    /// Its program.
+    /// The binary to run.
     pub program: String,
-    /// The words after the program.
+    /// The command-line arguments.
     pub arguments: Vec<String>,
 }
 
 impl Duty {
-    /// Returns the words after the program. An apiserver that returns may not begin without its data.
+    /// Returns the command-line arguments. A restarting API server must have its data, so `--founder` and `--join` are
+    /// removed.
     pub fn arguments(&self, returns: bool) -> Vec<&str> {
         let mut words = self.arguments.iter().map(String::as_str);
         let mut kept = Vec::new();
@@ -68,16 +69,16 @@ impl Duty {
     }
 }
 
-/// An apiserver that a group has to take in.
+/// An API server that must be added to a Raft group.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Newcomer {
-    /// Its Raft ID.
+    /// The Raft ID.
     pub id: u64,
-    /// Its URL.
+    /// The URL of the API server.
     pub url: String,
 }
 
-/// The files of a host that its members need, by their paths in its folder.
+/// Reads the files that a host's members need, keyed by their paths in the host directory.
 pub fn needed(folder: &Path) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let mut files = BTreeMap::new();
     let mut take = |path: PathBuf, name: String| {
@@ -89,7 +90,7 @@ pub fn needed(folder: &Path) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     let pki = folder.join("pki");
     for entry in std::fs::read_dir(&pki).with_context(|| format!("reading {}", pki.display()))? {
         let name = entry?.file_name().to_string_lossy().into_owned();
-        // Kubernetes puts folders of its own beside the files of a secret.
+        // Skip the `..data` directories that Kubernetes adds to a Secret volume.
         if !name.starts_with("..") {
             take(pki.join(&name), format!("pki/{name}"))?;
         }
@@ -97,7 +98,7 @@ pub fn needed(folder: &Path) -> anyhow::Result<BTreeMap<String, Vec<u8>>> {
     Ok(files)
 }
 
-/// Writes the folders of all hosts, and the kubeconfig of the admin. Certificates that are there stay.
+/// Writes the directories of all hosts and the admin's kubeconfig. Existing certificates are kept.
 pub fn write(folder: &Path, layout: &Layout) -> anyhow::Result<()> {
     let pki = folder.join("pki");
     make_folder(&pki)?;
@@ -108,7 +109,7 @@ pub fn write(folder: &Path, layout: &Layout) -> anyhow::Result<()> {
         make_folder(&own.join("pki"))?;
         write_private(&own.join("pki/ca.crt"), authority.certificate().as_bytes())?;
         if host.apiserver.is_some() {
-            std::fs::copy(pki.join(TOKENS), own.join("pki").join(TOKENS)).context("copying the key of tokens")?;
+            std::fs::copy(pki.join(TOKENS), own.join("pki").join(TOKENS)).context("copying the service account key")?;
         }
         let duties = duties(layout, host)?;
         for duty in &duties.members {
@@ -134,7 +135,7 @@ fn write_kubeconfig(folder: &Path, authority: &Authority, layout: &Layout) -> an
     write_private(&path, config.to_text().as_bytes())
 }
 
-/// Returns the URL of an endpoint that may have no port.
+/// Returns the URL of an endpoint, adding the default port if it has none.
 fn url_of(endpoint: &str) -> String {
     if endpoint.contains(':') { format!("https://{endpoint}") } else { format!("https://{endpoint}:{PORT}") }
 }
@@ -257,10 +258,10 @@ fn kubelet(layout: &Layout, index: usize) -> anyhow::Result<KubeletFlags> {
     })
 }
 
-/// Returns a script that tells a host where the addresses of services and pods are.
+/// Returns a script that sets up a host's routes to Services and pods.
 fn routes(layout: &Layout, host: &Host) -> String {
     let mut script = "#!/bin/sh\n\
-        # Tells this host where the addresses of services and pods are. Needs root and iproute2; it can be run again.\n\
+        # Sets up this host's routes to services and pods. Needs root and iproute2. Safe to run again.\n\
         set -eu\n"
         .to_owned();
     let mut route = |line: String| writeln!(script, "ip route replace {line}").unwrap_or_default();
@@ -280,7 +281,7 @@ fn routes(layout: &Layout, host: &Host) -> String {
 fn unit(host: &str) -> String {
     let [folder, program] = INSTALLED;
     format!(
-        "# For a host that has this folder as {folder}.\n\
+        "# Expects this directory to be installed at {folder}.\n\
          [Unit]\n\
          Description=Squall members of {host}\n\
          Wants=network-online.target\n\

@@ -1,4 +1,4 @@
-//! Runs the members of this host, and restarts any that ends.
+//! Runs the members of this host, and restarts any member that exits.
 
 use std::fs::File;
 use std::os::unix::process::CommandExt;
@@ -18,14 +18,14 @@ use crate::member::{MemberName, Role};
 use crate::process::ProcessId;
 use crate::programs::{Programs, own_name};
 
-/// How often it looks after the members.
+/// How often the members are checked.
 const LOOK: Duration = Duration::from_millis(100);
-/// How long a member rests before it is started again.
+/// The minimum time between two starts of a member.
 const REST: Duration = Duration::from_secs(1);
-/// How long the group may take to take in an apiserver, before it is asked again.
+/// The timeout of one request to add an API server to the Raft group.
 const TAKE_IN: Duration = Duration::from_secs(120);
 
-/// The running members of this host. Dropping this ends them.
+/// The running members of this host. Dropping this stops them.
 pub struct Joined {
     folder: PathBuf,
     duties: Duties,
@@ -39,30 +39,30 @@ struct Running {
     since: Instant,
 }
 
-/// The way of a host into its cluster.
+/// The remaining work to make a host part of its cluster.
 #[derive(Debug)]
 pub struct Arrival {
     folder: PathBuf,
     duties: Duties,
 }
 
-/// The end of a member, which was started again.
+/// A report that a member exited and was restarted.
 #[derive(Debug)]
 pub struct News {
     /// The member.
     pub member: MemberName,
-    /// How it ended.
+    /// The exit status.
     pub end: String,
-    /// Its log.
+    /// The path of the member's log.
     pub log: PathBuf,
 }
 
 impl Joined {
-    /// Starts the members that the folder of this host names. They work in that folder, or in `elsewhere`, to which it is
-    /// copied: it may be one that nobody can write to.
+    /// Starts the members that the host directory lists. They run in that directory, or in a copy of it at `work_dir`,
+    /// because the original may be read-only.
     ///
     /// # Errors
-    /// If the folder is not complete, its members run already, or one cannot be started.
+    /// Fails if the directory is incomplete, its members are already running, or a member cannot be started.
     pub fn start(folder: &Path, elsewhere: Option<&Path>) -> anyhow::Result<Self> {
         let folder = match elsewhere {
             Some(elsewhere) => {
@@ -76,7 +76,7 @@ impl Joined {
         let description = folder.join(HOST);
         ensure!(
             description.is_file(),
-            "{} is no folder of a host; \"{} cluster plan\" makes one",
+            "{} is not a host directory; \"{} cluster plan\" creates one",
             folder.display(),
             own_name()
         );
@@ -99,7 +99,7 @@ impl Joined {
         let path = self.log(duty.name);
         let log = File::options().create(true).append(true).open(&path);
         let log = log.with_context(|| format!("opening {}", path.display()))?;
-        // If this process is killed, its members end with it.
+        // If this process is killed, its members exit too.
         let process = ProcessFlags { end_with_stdin: true, ..ProcessFlags::default() };
         let mut command = self.programs.command(&duty.program)?;
         let arguments = duty.arguments(has_begun(&self.folder, duty.name));
@@ -120,22 +120,22 @@ impl Joined {
         &self.duties.host
     }
 
-    /// Returns the names of its members.
+    /// Returns the names of this host's members.
     #[must_use]
     pub fn members(&self) -> Vec<MemberName> {
         self.duties.members.iter().map(|duty| duty.name).collect()
     }
 
-    /// Returns what is left to do until this host is a part of the cluster.
+    /// Returns the remaining work to make this host part of the cluster.
     #[must_use]
     pub fn arrival(&self) -> Arrival {
         Arrival { folder: self.folder.clone(), duties: self.duties.clone() }
     }
 
-    /// Waits until a member has ended, and starts it again. It rests before, unless it had been running for a while.
+    /// Waits until a member exits, and restarts it. The restart is delayed if the member had only just started.
     ///
     /// # Errors
-    /// If it cannot be started.
+    /// Fails if the member cannot be restarted.
     pub async fn look_after(&mut self) -> anyhow::Result<News> {
         loop {
             let ended = self.running.iter_mut().enumerate().find_map(|(place, running)| {
@@ -158,12 +158,12 @@ impl Joined {
         }
     }
 
-    /// Ends the members: SIGTERM first.
+    /// Stops the members, with SIGTERM first.
     ///
     /// # Errors
-    /// If one does not end.
+    /// Fails if a member does not exit.
     pub fn stop(&mut self) -> anyhow::Result<()> {
-        // The pid of one that has ended may be another's.
+        // Skip exited members, because their PIDs may have been reused.
         let still =
             self.running.iter_mut().filter_map(|it| matches!(it.child.try_wait(), Ok(None)).then(|| it.child.id()));
         let ids: Vec<ProcessId> = still.filter_map(|pid| ProcessId::of(pid).ok()).collect();
@@ -175,8 +175,8 @@ impl Joined {
     }
 }
 
-/// Returns the name of the file that says that an apiserver has been a part of the group. From then on it may not return
-/// without its data: it could break what it has promised.
+/// Returns the name of the marker file that records that an API server has been part of the Raft group. From then on it
+/// must not come back without its data, because it could violate Raft's guarantees.
 fn begun(apiserver: MemberName) -> String {
     format!("{apiserver}.begun")
 }
@@ -190,11 +190,11 @@ impl Arrival {
         self.duties.members.iter().map(|duty| duty.name).find(|member| member.role == Role::Apiserver)
     }
 
-    /// Has the group take in the apiserver of this host, if it is not in it yet, and waits until it serves. Waits for a quorum
-    /// without a limit.
+    /// Adds this host's API server to the Raft group if necessary, and waits until it is ready. Waits for a quorum
+    /// without a timeout.
     ///
     /// # Errors
-    /// If the certificates of this host cannot be read.
+    /// Fails if the certificates of this host cannot be read.
     pub async fn complete(self) -> anyhow::Result<()> {
         let Some(own) = self.apiserver() else { return Ok(()) };
         self.be_taken_in(own).await?;
@@ -207,13 +207,13 @@ impl Arrival {
         let Some(Newcomer { id, url }) = newcomer else { return Ok(()) };
         let client = self.client()?.with_deadline(TAKE_IN);
         while let Err(error) = client.add_member(id, &url).await {
-            tracing::debug!(%error, "the group has not taken in the apiserver yet");
+            tracing::debug!(%error, "the apiserver has not been added to the Raft group yet");
             tokio::time::sleep(REST).await;
         }
         Ok(())
     }
 
-    /// Waits until the apiserver of this host serves.
+    /// Waits until the API server of this host is ready.
     async fn serves(&self, own: MemberName) -> anyhow::Result<()> {
         let client = self.client()?.with_deadline(REST);
         loop {
@@ -250,7 +250,7 @@ impl Arrival {
 
 impl Drop for Joined {
     fn drop(&mut self) {
-        // A failure leaves members that end with their standard input.
+        // If this fails, the members still exit when their standard input closes.
         drop(self.stop());
     }
 }

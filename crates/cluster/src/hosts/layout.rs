@@ -1,5 +1,5 @@
-//! The layout: which member is on which host. A pure function follows the list of hosts that a user writes. Numbers of members
-//! are never used again: a member that comes back without its data would break the promises that it has made.
+//! The layout, which assigns members to hosts. It is a pure function of the previous layout and the user's hosts file.
+//! Member numbers are never reused, because a member that comes back without its data would violate Raft's guarantees.
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -13,46 +13,47 @@ use super::Step;
 use super::network::{MAX_NODES, Network};
 use crate::addresses::MAX_APISERVERS;
 
-/// The list of hosts, as a user writes it.
+/// The hosts file that a user writes.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HostsFile {
-    /// The addresses of services and pods: a /16 that nothing else uses.
+    /// The address range of Services and pods: a /16 that nothing else uses.
     #[serde(default)]
     pub network: Network,
-    /// The set of timing constants.
+    /// The timing profile.
     #[serde(default = "usual_timing")]
     pub timing: TimingProfile,
-    /// As in kubeadm: the address of a load balancer in front of the apiservers, or a name that stands for all of them.
+    /// As in kubeadm: the address of a load balancer in front of the API servers, or a DNS name that resolves to all of
+    /// them.
     #[serde(default)]
     pub control_plane_endpoint: Option<String>,
     /// The hosts.
     pub hosts: Vec<HostEntry>,
 }
 
-/// A host, as a user writes it.
+/// A host in the hosts file.
 #[derive(Debug, Clone, Deserialize)]
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 pub struct HostEntry {
-    /// Its name, which also is that of its folder.
+    /// The name of the host, which is also the name of its directory.
     pub name: String,
-    /// The address at which the other hosts reach it.
+    /// The address at which the other hosts reach this host.
     pub address: Ipv4Addr,
-    /// The address at which its apiserver listens, if that is another one, as behind a translation of addresses.
+    /// The address on which the API server listens, if it differs from `address`, for example behind NAT.
     #[serde(default)]
     pub listen: Option<Ipv4Addr>,
-    /// Whether it has an apiserver.
+    /// Whether the host runs an API server.
     #[serde(default = "yes")]
     pub apiserver: bool,
-    /// Whether it has a controller-manager.
+    /// Whether the host runs a controller manager.
     #[serde(default = "yes")]
     pub controller_manager: bool,
-    /// Number of its nodes.
+    /// The number of nodes on the host.
     #[serde(default = "one")]
     pub nodes: usize,
 }
 
-/// Kubernetes' constants: hosts are further apart than processes.
+/// Defaults to the Kubernetes timing, because hosts have higher latency than local processes.
 fn usual_timing() -> TimingProfile {
     TimingProfile::K8s
 }
@@ -65,7 +66,7 @@ fn one() -> usize {
     1
 }
 
-/// Which member is where.
+/// The assignment of members to hosts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Layout {
@@ -74,14 +75,14 @@ pub struct Layout {
     #[serde(default)]
     pub control_plane_endpoint: Option<String>,
     pub hosts: Vec<Host>,
-    /// Hosts that are not in the list any more, and whose members are still in the cluster.
+    /// The hosts that were removed from the hosts file but whose members are still in the cluster.
     pub leaving: Vec<Host>,
     next_apiserver: usize,
     next_controller_manager: usize,
     next_node: usize,
 }
 
-/// A host with its members, by their numbers.
+/// A host and the numbers of its members.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Host {
@@ -89,14 +90,14 @@ pub struct Host {
     pub address: Ipv4Addr,
     pub listen: Ipv4Addr,
     pub apiserver: Option<usize>,
-    /// Whether its apiserver founds the group. Otherwise the group takes it in.
+    /// Whether the host's API server founds the Raft group. Otherwise it is added to the group.
     pub founds: bool,
     pub controller_manager: Option<usize>,
     pub nodes: Vec<usize>,
 }
 
 impl Layout {
-    /// Follows a list of hosts. Hosts that were there before keep their members.
+    /// Computes the layout for a hosts file. Hosts that already exist keep their members.
     pub fn next(before: Option<&Self>, file: &HostsFile) -> anyhow::Result<Self> {
         check(file)?;
         let mut next = before.cloned().unwrap_or_else(|| Self {
@@ -124,17 +125,17 @@ impl Layout {
         let stays = known.iter().any(|host| host.apiserver.is_some() && is_listed(host));
         ensure!(
             before.is_none() || stays,
-            "no apiserver would stay that the others know; replace the hosts in several steps"
+            "none of the existing apiservers would remain; replace the hosts in several steps"
         );
         next.leaving.extend(known.into_iter().filter(|host| !is_listed(host)));
         if let Some(name) = next.hosts.iter().find(|host| next.leaving.iter().any(|gone| gone.name == host.name)) {
             bail!("a host {:?} is still leaving the cluster; give the new one another name", name.name);
         }
-        ensure!(next.next_node <= MAX_NODES, "this cluster has used all {MAX_NODES} numbers of nodes; make a new one");
+        ensure!(next.next_node <= MAX_NODES, "this cluster has used all {MAX_NODES} node numbers; create a new cluster");
         Ok(next)
     }
 
-    /// Gives a new host its members.
+    /// Assigns members to a new host.
     fn place(&mut self, entry: &HostEntry, founds: bool) -> Host {
         let take = |next: &mut usize| {
             let number = *next;
@@ -152,11 +153,11 @@ impl Layout {
         }
     }
 
-    /// Returns what is left to do after the last layout.
+    /// Returns the steps that lead from the previous layout to this one.
     pub fn steps(&self, before: Option<&Self>, folder: &Path, name: &str) -> Vec<Step> {
         let path = folder.to_string_lossy();
         let quoted = shlex::try_quote(&path).unwrap_or_else(|_| path.as_ref().into());
-        // A plan that is made again tells everything again.
+        // If nothing changed, list all steps again.
         let before = before.filter(|before| before.hosts != self.hosts);
         let is_new = |host: &Host| !before.is_some_and(|before| before.hosts.contains(host));
         let (new, old): (Vec<&Host>, Vec<&Host>) = self.hosts.iter().partition(|host| is_new(host));
@@ -170,7 +171,7 @@ impl Layout {
             host: String::new(),
             command: format!("{name} cluster leave {} --plan {quoted}", host.name),
         });
-        // Those that are there already first: they must find the new ones.
+        // Update the existing hosts first, because they need routes to the new ones.
         learning.chain(leaving).chain(joining).collect()
     }
 }
@@ -189,14 +190,14 @@ fn unchanged(host: &Host, entry: &HostEntry) -> anyhow::Result<Host> {
     Ok(host.clone())
 }
 
-/// Whether a text is a name or an address, with a port or without.
+/// Returns whether `text` is a host name or address, with an optional port.
 fn is_endpoint(text: &str) -> bool {
     let (host, port) = text.split_once(':').map_or((text, None), |(host, port)| (host, Some(port)));
     let is_label = |label: &str| !label.is_empty() && label.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'-');
     host.split('.').all(is_label) && port.is_none_or(|port| port.parse::<u16>().is_ok_and(|port| port > 0))
 }
 
-/// Whether a host may have this name. It also is that of a folder beside others.
+/// Returns whether `name` is a valid host name. It must also work as a directory name next to the plan's other files.
 fn is_name(name: &str) -> bool {
     let is_inner = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
     let ends_well = !name.starts_with('-') && !name.ends_with('-');
@@ -220,7 +221,7 @@ fn check(file: &HostsFile) -> anyhow::Result<()> {
     for host in &file.hosts {
         ensure!(
             is_name(&host.name),
-            "{:?} is no name of a host; use lower case letters and digits, with \"-\" between them",
+            "{:?} is not a valid host name; use lower case letters and digits, with \"-\" between them",
             host.name
         );
         ensure!(names.insert(&host.name), "two hosts are named {:?}", host.name);
@@ -302,7 +303,7 @@ mod tests {
         for name in ["../a", "", "-a", "a-", "pki", "A"] {
             let mut file = file(&["a", "b"]);
             name.clone_into(&mut file.hosts[1].name);
-            assert!(Layout::next(None, &file).unwrap_err().to_string().contains("no name of a host"), "{name}");
+            assert!(Layout::next(None, &file).unwrap_err().to_string().contains("not a valid host name"), "{name}");
         }
         assert!(refused(|file| file.hosts[1].address = file.hosts[0].address).contains("two hosts have the address"));
         assert!(refused(|file| file.hosts[1].address = [10, 77, 1, 1].into()).contains("network of services"));

@@ -1,4 +1,4 @@
-//! Takes the members of a host out of the cluster, once they have ended: those that run would come back.
+//! Removes the members of a host from the cluster. They must have stopped first, or they would register again.
 
 use std::path::Path;
 use std::time::Duration;
@@ -13,23 +13,23 @@ use crate::files::write_json;
 use crate::folder::raft_id;
 use crate::programs::own_name;
 
-/// How long the group may take.
+/// The timeout for removing a member from the Raft group.
 const LET_GO: Duration = Duration::from_secs(60);
 
-/// Takes a host out that the list of hosts does not have any more: its apiserver out of the group, and its nodes. Waits until
-/// the cluster has noticed that the nodes are gone.
+/// Removes a host that is no longer in the hosts file: removes its API server from the Raft group and deletes its
+/// nodes. First waits until the cluster has noticed that the nodes are down.
 ///
 /// # Errors
-/// If the host is still in the list or still runs, or the cluster cannot let it go.
+/// Fails if the host is still listed or still running, or if the cluster cannot remove it.
 pub async fn leave(folder: &Path, name: &str) -> anyhow::Result<()> {
     let layout = read(folder)?;
     let is_listed = layout.hosts.iter().any(|host| host.name == name);
     ensure!(!is_listed, "{name} is in the list of hosts; remove it there, and make the plan again");
     let host = layout.leaving.iter().find(|host| host.name == name);
-    let host = host.with_context(|| format!("there is no host {name:?} that leaves"))?;
+    let host = host.with_context(|| format!("no host {name:?} is leaving the cluster"))?;
     let client = Client::new(&Kubeconfig::read(&folder.join("kubeconfig"))?.current()?)?.with_deadline(LET_GO);
     let gone = wait_for("the nodes to be gone", || still_ready(&client, &host.nodes));
-    gone.await.with_context(|| format!("{name} still runs; end \"{} cluster join\" there first", own_name()))?;
+    gone.await.with_context(|| format!("{name} is still running; stop \"{} cluster join\" there first", own_name()))?;
     if let Some(index) = host.apiserver {
         client.remove_member(raft_id(index)).await.with_context(|| format!("removing apiserver-{index}"))?;
     }
@@ -40,13 +40,13 @@ pub async fn leave(folder: &Path, name: &str) -> anyhow::Result<()> {
             deleted => drop(deleted.with_context(|| format!("deleting {}", node.name))?),
         }
     }
-    // Another plan may have been made meanwhile.
+    // Read the layout again, because the plan may have changed in the meantime.
     let mut layout = read(folder)?;
     layout.leaving.retain(|host| host.name != name);
     write_json(&folder.join(LAYOUT), &layout)
 }
 
-/// Fails with the first of these nodes that the cluster believes to be ready.
+/// Fails if the cluster still considers one of these nodes ready.
 async fn still_ready(client: &Client, nodes: &[usize]) -> Result<(), String> {
     let api: Api<Node> = Api::new(client.clone(), "");
     for number in nodes {

@@ -1,7 +1,8 @@
-//! Clusters whose members are on several hosts.
+//! Clusters whose members run on several hosts.
 //!
-//! `layout` decides which member is where, and keeps it; `network` gives each its addresses; `folders` writes what a host
-//! needs to run its members; `joining` runs them there; `leaving` takes the members of a host out of the cluster.
+//! `layout` assigns members to hosts and stores the assignment. `network` assigns their addresses. `dirs` writes the
+//! files that a host needs to run its members, `joining` runs the members on a host, and `leaving` removes a host's
+//! members from the cluster.
 
 mod folders;
 mod joining;
@@ -21,19 +22,19 @@ use crate::files::{make_folder, read_json, write_json};
 use crate::programs::own_name;
 use layout::Layout;
 
-/// The file with the layout, beside the folders of the hosts.
+/// The layout file, next to the host directories.
 const LAYOUT: &str = "layout.json";
 
-/// A step of setting up a cluster: a command, and where it runs.
+/// One step in setting up a cluster: a command and the host to run it on.
 #[derive(Debug, Clone, PartialEq, Eq, serde::Serialize)]
 pub struct Step {
-    /// The name of the host; empty where the plan was made.
+    /// The name of the host, or empty for the machine on which the plan was made.
     pub host: String,
-    /// The command, for a shell.
+    /// The shell command.
     pub command: String,
 }
 
-/// A cluster on several hosts, as planned.
+/// The plan of a multi-host cluster.
 #[derive(Debug, Clone, serde::Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Plan {
@@ -43,21 +44,22 @@ pub struct Plan {
     pub apiservers: usize,
     /// Number of nodes.
     pub nodes: usize,
-    /// The steps that are left, in their order.
+    /// The remaining steps, in order.
     pub steps: Vec<Step>,
 }
 
-/// Plans a cluster: writes a folder for each host into `folder`, and a kubeconfig for its admin. If there is a plan already, it
-/// follows the changes of the list of hosts, and the other hosts keep their members. `name` is what users call this program.
+/// Plans a cluster. Writes a directory for each host and an admin kubeconfig into `dir`. If a plan already exists, it
+/// is updated to match the hosts file, and unchanged hosts keep their members. `name` is the binary name to use in the
+/// steps.
 ///
 /// # Errors
-/// If the list is wrong, or does not fit the plan that there is, or the folder cannot be written.
+/// Fails if the hosts file is invalid or conflicts with the existing plan, or if the directory cannot be written.
 pub fn plan(folder: &Path, file: &HostsFile, name: &str) -> anyhow::Result<Plan> {
     let path = folder.join(LAYOUT);
     let before: Option<Layout> = if path.exists() { Some(read_json(&path)?) } else { None };
     let after = Layout::next(before.as_ref(), file)?;
     make_folder(folder)?;
-    // First: no number may be given out twice.
+    // Write the layout first, so no member number is ever assigned twice.
     write_json(&path, &after)?;
     folders::write(folder, &after)?;
     let steps = after.steps(before.as_ref(), folder, name);
@@ -66,14 +68,14 @@ pub fn plan(folder: &Path, file: &HostsFile, name: &str) -> anyhow::Result<Plan>
     Ok(Plan { hosts: after.hosts.len(), apiservers, nodes, steps })
 }
 
-/// Returns the hosts of a plan with their files, as the values of the chart in `packaging/chart`.
+/// Returns the hosts of a plan and their files, as values for the Helm chart in `packaging/chart`.
 ///
 /// # Errors
-/// If the folder has no complete plan.
+/// Fails if the directory does not contain a complete plan.
 pub fn values(folder: &Path) -> anyhow::Result<serde_json::Value> {
     let host = |host: &layout::Host| {
         let files = folders::needed(&folder.join(&host.name))?;
-        // A secret's keys have no slashes.
+        // The keys of a Secret cannot contain slashes.
         let files =
             files.into_iter().map(|(name, bytes)| (name.replace('/', "__"), String::from_utf8_lossy(&bytes).into()));
         let files: serde_json::Map<String, serde_json::Value> = files.collect();

@@ -1,4 +1,4 @@
-//! The addresses of services and pods in a cluster on several hosts: a /16, laid out as that of a local cluster is.
+//! The Service and pod addresses of a multi-host cluster: a /16 with the same layout as in a local cluster.
 
 use std::fmt::{self, Display};
 use std::net::Ipv4Addr;
@@ -8,10 +8,10 @@ use squall_process::flags::Cidr;
 
 /// The third byte of the first node's addresses.
 const FIRST_NODE: usize = 64;
-/// How many nodes such a cluster can have in its life.
+/// The maximum number of nodes over the lifetime of a cluster.
 pub const MAX_NODES: usize = 256 - FIRST_NODE;
 
-/// A /16.
+/// A /16 network.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Network([u8; 2]);
@@ -23,7 +23,7 @@ impl Default for Network {
 }
 
 impl Network {
-    /// Whether an address is in it.
+    /// Returns whether the network contains `address`.
     pub fn has(self, address: Ipv4Addr) -> bool {
         address.octets()[..2] == self.0
     }
@@ -38,7 +38,7 @@ impl Network {
         format!("{}/20", self.at(0, 0))
     }
 
-    /// Returns the addresses of services and their external ones. Each host forwards connections to them itself.
+    /// Returns the range of Service addresses, including external ones. Each host proxies connections to them locally.
     pub fn frontends(self) -> String {
         format!("{}/19", self.at(0, 0))
     }

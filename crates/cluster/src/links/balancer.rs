@@ -1,5 +1,5 @@
-//! Accepts the connections that one end opens to no apiserver in particular, as a load balancer with health checks does. It
-//! checks when somebody connects, so that it costs nothing while nobody does.
+//! Balances connections to the shared API server address, like a load balancer with health checks. The checks run when
+//! a client connects, so an idle balancer costs nothing.
 
 use std::io;
 use std::net::SocketAddr;
@@ -13,33 +13,33 @@ use tokio::task::JoinSet;
 use super::proxy::{Proxy, carry, take_in};
 use super::way::{End, Way};
 
-/// How long an apiserver may take to answer a health check.
+/// The timeout of a health check.
 const PATIENCE: Duration = Duration::from_secs(1);
 
-/// An apiserver that connections may go to.
+/// An API server that the balancer can choose.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Backend {
-    /// Its name, as the end of a link.
+    /// The API server as the end of a link.
     pub end: End,
-    /// Its URL.
+    /// The URL of the API server.
     pub url: String,
-    /// Its address.
+    /// The address of the API server.
     pub address: SocketAddr,
 }
 
 /// The result of a health check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Health {
-    /// It does not answer.
+    /// The API server does not respond.
     Silent,
-    /// It answers, without a quorum.
+    /// The API server responds, but has no quorum.
     Alone,
     Ready,
 }
 
 impl Proxy {
-    /// Accepts the connections that one end opens to any apiserver, as long as the async runtime lives. `backends` returns the
-    /// current apiservers, and a client for their health checks.
+    /// Accepts the connections from one end to the shared API server address, for as long as the async runtime lives.
+    /// `backends` returns the current API servers and a client for their health checks.
     pub fn balance(
         self: &Arc<Self>,
         from: End,
@@ -62,7 +62,8 @@ impl Proxy {
     }
 
     async fn carry_to_one(&self, near: TcpStream, from: End, all: Vec<Backend>, client: &Client) -> io::Result<()> {
-        // A check that goes the same way would miss those that this end is cut off from.
+        // A real health check would take the same path, and so would fail for the API servers that this end is
+        // partitioned from.
         let (within_reach, cut_off): (Vec<_>, Vec<_>) =
             all.into_iter().partition(|backend| self.is_open(Way { from, to: backend.end }));
         let chosen = match healthiest(within_reach, client).await {
@@ -73,7 +74,7 @@ impl Proxy {
     }
 }
 
-/// Returns the first that is ready; if none is, one that answers.
+/// Returns the first backend that is ready, or otherwise the healthiest one.
 async fn healthiest(backends: Vec<Backend>, client: &Client) -> Option<Backend> {
     let client = client.with_deadline(PATIENCE);
     let mut checks = JoinSet::new();

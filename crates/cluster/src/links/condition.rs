@@ -13,16 +13,16 @@ pub struct Condition {
     pub passage: Passage,
     pub delay: Duration,
     pub jitter: Duration,
-    /// 0 for no limit.
+    /// The bandwidth limit, or 0 for none.
     pub bytes_per_second: u64,
 }
 
 impl Condition {
-    /// No restriction, as without a proxy.
+    /// The condition without any faults.
     pub const WHOLE: Self =
         Self { passage: Passage::Open, delay: Duration::ZERO, jitter: Duration::ZERO, bytes_per_second: 0 };
 
-    /// Adds another fault; the worse of each value counts.
+    /// Adds a fault, keeping the worse of each value.
     pub fn and(self, fault: &LinkFault) -> Self {
         let limits = [self.bytes_per_second, fault.bytes_per_second];
         Self {
@@ -34,7 +34,7 @@ impl Condition {
     }
 }
 
-/// One end of a fault; `None` for any.
+/// One end of a fault, or `None` for any end.
 type AnyOr = Option<End>;
 
 /// Parses the ends that a fault names. The error names the invalid one.
@@ -50,7 +50,7 @@ pub fn concerns(fault: &LinkFault, (from, to): (AnyOr, AnyOr), way: Way) -> bool
     along(way) || (!fault.one_way && along(way.back()))
 }
 
-/// Whether a link connects the two ends: one of them is an apiserver, or both are nodes.
+/// Returns whether a link exists between two ends: one of them is an API server, or both are nodes.
 pub fn is_way(way: Way) -> bool {
     let is_of = |end, wanted| matches!(end, End::Member(MemberName { role, .. }) if role == wanted);
     let one_is = |role| is_of(way.from, role) || is_of(way.to, role);

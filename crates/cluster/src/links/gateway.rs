@@ -1,4 +1,4 @@
-//! Accepts connections to nodes and their pods. Each connection begins with its destination.
+//! Accepts connections to nodes and their pods. The client first sends the destination address.
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -12,12 +12,12 @@ use super::pass::Lane;
 use super::proxy::{Lanes, Proxy, take_in};
 use super::way::{End, Way};
 
-/// A connection has to send its destination within this time.
+/// The time within which a client must send its destination.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Proxy {
-    /// Accepts the connections that one end opens to nodes, as long as the async runtime lives. `whose` returns the end
-    /// that an address belongs to.
+    /// Accepts the connections from one end to nodes, for as long as the async runtime lives. `owner_of` returns the
+    /// end that an address belongs to.
     pub fn gateway(
         self: &Arc<Self>,
         from: End,
@@ -57,7 +57,7 @@ async fn carry(mut near: TcpStream, target: SocketAddr, lanes: &Lanes) -> io::Re
     let carried = async {
         let far = tokio::select! {
             far = connect(target, lanes) => far?,
-            // A client sends nothing before it is connected: if this returns, the client has given up.
+            // A client sends nothing before it is connected, so this only returns if the client has given up.
             gone = near.peek(&mut nothing) => return gone.map(drop),
         };
         say_connected(&mut near).await?;
@@ -76,7 +76,7 @@ async fn carry(mut near: TcpStream, target: SocketAddr, lanes: &Lanes) -> io::Re
 async fn connect(target: SocketAddr, (forth, back): &Lanes) -> io::Result<TcpStream> {
     forth.open(&forth.waiting, 1).await;
     let far = squall_process::carried::connect(target).await?;
-    // Connecting needs an answer, too.
+    // The handshake also needs the reverse direction.
     back.open(&back.waiting, 1).await;
     Ok(far)
 }
@@ -90,7 +90,7 @@ mod tests {
 
     use super::*;
 
-    /// Starts a proxy through which node 0 reaches an echo server that counts as node 1's.
+    /// Starts a proxy through which node 0 reaches an echo server that belongs to node 1.
     async fn nodes() -> (Arc<Proxy>, Gateway, SocketAddr) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let target = listener.local_addr().unwrap();
@@ -98,7 +98,7 @@ mod tests {
             while let Ok((mut stream, _)) = listener.accept().await {
                 tokio::spawn(async move {
                     let (mut read, mut write) = stream.split();
-                    // Answers after the end of the input: half-closed connections have to work.
+                    // Respond only after the end of the input, to check that half-closed connections work.
                     let mut all = Vec::new();
                     read.read_to_end(&mut all).await.unwrap();
                     write.write_all(&all).await.unwrap();
@@ -135,7 +135,7 @@ mod tests {
         assert!(ask(gateway, target).await.is_err());
         let receipt = proxy.heal("fault").unwrap();
         assert_eq!((receipt.count, receipt.text.as_str()), (1, "1 connections broken off"));
-        // Only answers are held back, so no connection is established.
+        // Only the reverse direction is held, which is enough to block the handshake.
         proxy.inject(fault("kubelet-1", "kubelet-0", Passage::Held)).unwrap();
         let asking = tokio::spawn(ask(gateway, target));
         let waited = tokio::time::timeout(Duration::from_secs(30), async {

@@ -1,11 +1,11 @@
-//! Links: all traffic between a member or client and an apiserver, between an apiserver and a node, and between nodes
-//! goes through one process, `link-proxy`. It can hold back, delay or break off each direction on its own. No privilege
-//! is needed: links reach an apiserver at another port of its address, and nodes and their pods through a gateway that
-//! is sent the destination.
+//! Links route traffic through one process, `link-proxy`, which can hold, delay or reset each direction independently.
+//! They cover all traffic between a member or client and an API server, between an API server and a node, and between
+//! nodes. No privileges are needed: links reach an API server on another port of its address, and reach nodes and pods
+//! through a gateway that is sent the destination.
 //!
-//! `way` defines the ends and directions, `condition` is the state of a direction, `pass` carries bytes, `proxy`
-//! accepts connections and applies the faults, `gateway` accepts the connections to nodes, and `balancer` those to any
-//! apiserver.
+//! `direction` defines the ends and directions of links, and `condition` is the state of a direction. `lane` forwards
+//! the bytes. `proxy` accepts connections and applies the faults, `gateway` accepts connections to nodes, and
+//! `balancer` accepts connections to the shared API server address.
 
 mod balancer;
 mod condition;

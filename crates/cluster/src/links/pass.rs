@@ -1,4 +1,4 @@
-//! Carries bytes: held back, delayed, throttled or unchanged.
+//! Forwards the bytes of one direction of a link, holding, delaying or throttling them as needed.
 
 use std::io;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -12,12 +12,12 @@ use tokio::time::{Instant, sleep_until};
 
 use super::condition::Condition;
 
-/// Maximum number of bytes that are read before they are passed on.
+/// The maximum number of bytes per read.
 const BUFFER_BYTES: usize = 64 << 10;
-/// Maximum number of pieces in transit; beyond that, the sender has to wait.
+/// The maximum number of chunks in transit. Beyond that, the sender must wait.
 const UNDER_WAY: usize = 64;
 
-/// One direction of a link, with counters of what its faults have done.
+/// One direction of a link, with counters for the effects of its faults.
 pub struct Lane {
     condition: watch::Sender<Condition>,
     /// Bytes that had to wait until the direction was open again.
@@ -26,7 +26,7 @@ pub struct Lane {
     pub delayed: AtomicU64,
     /// New connections that had to wait.
     pub waiting: AtomicU64,
-    /// Connections that were broken off or refused.
+    /// Connections that were reset or refused.
     pub broken: AtomicU64,
 }
 
@@ -41,7 +41,7 @@ impl Lane {
         }
     }
 
-    /// Sets the condition from now on.
+    /// Sets the current condition.
     pub fn set(&self, condition: Condition) {
         self.condition.send_if_modified(|now| std::mem::replace(now, condition) != condition);
     }
@@ -50,23 +50,23 @@ impl Lane {
         *self.condition.borrow()
     }
 
-    /// Whether it carries what is sent.
+    /// Returns whether the direction is open.
     pub fn is_open(&self) -> bool {
         self.now().passage == Passage::Open
     }
 
     async fn until(&self, passage: impl Fn(Passage) -> bool) {
-        // The sender lives as long as this does.
+        // This cannot fail: the sender lives as long as the lane.
         let _ = self.condition.subscribe().wait_for(|condition| passage(condition.passage)).await;
     }
 
-    /// Waits until connections have to be broken off, and counts this one.
+    /// Waits until connections must be reset, and counts this one.
     pub async fn broken_off(&self) {
         self.until(|passage| passage == Passage::Reset).await;
         self.broken.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// Waits until the direction is open. If it was not, adds `count` to `waits`.
+    /// Waits until the direction is open. If it has to wait, adds `count` to `waits`.
     pub async fn open(&self, waits: &AtomicU64, count: u64) {
         if !self.is_open() {
             waits.fetch_add(count, Ordering::Relaxed);
@@ -74,7 +74,7 @@ impl Lane {
         }
     }
 
-    /// Carries all bytes from `read` to `write`, until the end.
+    /// Forwards all bytes from `read` to `write`, until the end of the stream.
     pub async fn pass(&self, read: impl AsyncRead + Unpin, write: impl AsyncWrite + Unpin) -> io::Result<()> {
         let (sender, receiver) = mpsc::channel(UNDER_WAY);
         let (taken, given) = tokio::join!(self.take_in(read, sender), self.give_out(write, receiver));
@@ -89,13 +89,13 @@ impl Lane {
             }
             let due = self.due(bytes.len());
             if pieces.send(Piece { due, bytes }).await.is_err() {
-                // The writing side has ended.
+                // The writing side has stopped.
                 return Ok(());
             }
         }
     }
 
-    /// Returns when bytes that arrive now are to be passed on; `None` for at once.
+    /// Returns when bytes that arrive now must be forwarded, or `None` for immediately.
     fn due(&self, bytes: usize) -> Option<Instant> {
         let condition = self.now();
         let jitter = condition.jitter.mul_f64(fastrand::f64());
@@ -117,7 +117,7 @@ impl Lane {
             let mut rest = piece.bytes.as_slice();
             while !rest.is_empty() {
                 let limit = self.now().bytes_per_second;
-                // In parts, so that the wait ends soon after the limit is lifted.
+                // Write in small parts, so the throttling ends soon after the limit is lifted.
                 let part =
                     if limit == 0 { rest.len() } else { rest.len().min(usize::try_from(limit / 10 + 1).unwrap_or(1)) };
                 if limit > 0 {
@@ -136,7 +136,7 @@ impl Lane {
 }
 
 struct Piece {
-    /// When to pass it on; `None` for at once.
+    /// When to forward the chunk, or `None` for immediately.
     due: Option<Instant>,
     bytes: Vec<u8>,
 }

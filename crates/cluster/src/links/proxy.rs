@@ -1,4 +1,4 @@
-//! Accepts connections and carries their bytes, as the faults in force allow.
+//! Accepts connections and forwards their bytes, subject to the active faults.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -16,21 +16,21 @@ use super::condition::{Condition, concerns, ends, is_way};
 use super::pass::Lane;
 use super::way::{End, Way};
 
-/// Delay after a connection could not be accepted.
+/// The delay after a failed `accept`.
 const RETRY: Duration = Duration::from_millis(20);
 
-/// All links of a cluster.
+/// The proxy for all links of a cluster.
 #[derive(Default)]
 pub struct Proxy(Mutex<State>);
 
 #[derive(Default)]
 struct State {
     lanes: BTreeMap<Way, Arc<Lane>>,
-    /// The directions whose sender has an address to connect to.
+    /// The directions that have a listener.
     entrances: BTreeSet<Way>,
     /// The ends that have a gateway to nodes.
     gateways: BTreeSet<End>,
-    /// The ends that have an address for any apiserver.
+    /// The ends that have a listener on the shared API server address.
     balanced: BTreeSet<End>,
     faults: BTreeMap<String, Entry>,
 }
@@ -38,11 +38,11 @@ struct State {
 struct Entry {
     fault: Fault,
     link: LinkFault,
-    /// The counters when it came into force.
+    /// The counters at the time the fault was injected.
     before: Done,
 }
 
-/// Counters of what faults have done.
+/// Counters for the effects of faults.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 struct Done {
     held: u64,
@@ -89,7 +89,7 @@ impl Proxy {
         self.0.lock()
     }
 
-    /// Accepts the connections that one end opens to an apiserver, as long as the async runtime lives.
+    /// Accepts the connections from one end to an API server, for as long as the async runtime lives.
     pub fn connect(&self, way: Way, entrance: SocketAddr, target: SocketAddr) -> anyhow::Result<()> {
         let mut state = self.state();
         if state.entrances.contains(&way) {
@@ -123,13 +123,13 @@ impl Proxy {
         self.state().balanced.insert(from);
     }
 
-    /// Whether nothing holds back or breaks off what is sent in either direction.
+    /// Returns whether both directions are open.
     pub(super) fn is_open(&self, way: Way) -> bool {
         let (forth, back) = self.lanes(way);
         forth.is_open() && back.is_open()
     }
 
-    /// Returns the lanes of both directions, in the condition that results from the faults in force.
+    /// Returns the lanes of both directions, with the active faults applied.
     pub(super) fn lanes(&self, way: Way) -> Lanes {
         let mut state = self.state();
         let known = state.lanes.len();
@@ -146,7 +146,7 @@ impl State {
         self.lanes.entry(way).or_insert_with(|| Arc::new(Lane::new())).clone()
     }
 
-    /// Sets every lane to the condition that results from the faults in force.
+    /// Applies the active faults to every lane.
     fn apply(&self) {
         for (way, lane) in &self.lanes {
             let concerned = self.faults.values().filter(|entry| entry.concerns(*way));
@@ -221,10 +221,10 @@ impl Target for Proxy {
     }
 }
 
-/// The lanes of a connection: forth and back.
+/// The forward and reverse lanes of a connection.
 pub(super) type Lanes = (Arc<Lane>, Arc<Lane>);
 
-/// Accepts all connections to an address, as long as the async runtime lives.
+/// Accepts all connections to an address, for as long as the async runtime lives.
 pub(super) fn take_in<F>(
     entrance: SocketAddr,
     mut serve: impl FnMut(TcpStream) -> F + Send + 'static,
@@ -257,7 +257,8 @@ pub(super) async fn carry(near: TcpStream, target: SocketAddr, (forth, back): &L
         far.set_nodelay(true)?;
         near.set_nodelay(true)?;
         let ((near_read, near_write), (far_read, far_write)) = (near.into_split(), far.into_split());
-        // When one direction has ended, the other has nothing to add: TLS sends its closing message before it closes.
+        // When one direction ends, the other has nothing left to send, because TLS sends its close notification before
+        // closing.
         tokio::select! {
             ended = forth.pass(near_read, far_write) => ended,
             ended = back.pass(far_read, near_write) => ended,
@@ -306,7 +307,7 @@ mod tests {
     async fn a_link_holds_back_lets_through_and_breaks_off_and_says_so() {
         let (proxy, target) = (Proxy::default(), echo().await);
         let way = Way { from: "client-0".parse().unwrap(), to: "apiserver-0".parse().unwrap() };
-        // An address on which nobody listens yet.
+        // Find a free address.
         let entrance = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
         proxy.connect(way, entrance, target).unwrap();
         let mut stream = TcpStream::connect(entrance).await.unwrap();

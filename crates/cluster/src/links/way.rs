@@ -7,7 +7,8 @@ use crate::member::{MemberName, Role};
 
 /// Number of clients that have their own links.
 pub const CLIENTS: usize = 16;
-/// The first port of each kind of end. The address is that of the apiserver to reach; the port identifies who connects.
+/// The first port of each kind of end. The address selects the destination API server, and the port identifies the
+/// source.
 const CLIENT_PORTS: u16 = 10_000;
 const APISERVER_PORTS: u16 = 10_100;
 const CONTROLLER_MANAGER_PORTS: u16 = 10_400;
@@ -23,8 +24,8 @@ pub enum End {
 }
 
 impl End {
-    /// Returns the end that a member is when it connects to nodes and their pods, if it does. A runtime and its kubelet
-    /// are the same end.
+    /// Returns the end that a member uses to connect to nodes and pods, if it makes such connections. A runtime uses
+    /// the same end as its kubelet.
     pub fn at_gateway(member: MemberName) -> Option<Self> {
         match member.role {
             Role::Apiserver => Some(Self::Member(member)),
@@ -33,7 +34,7 @@ impl End {
         }
     }
 
-    /// Returns the port on which the proxy accepts its connections; `None` if it makes none.
+    /// Returns the port on which the proxy accepts this end's connections, or `None` if it makes none.
     pub fn port(self) -> Option<u16> {
         let (first, index) = match self {
             Self::Client(index) => (CLIENT_PORTS, index),

@@ -1,4 +1,4 @@
-//! The changes that commands make to files and folders.
+//! File system operations that modify files and directories.
 
 use std::fs::{File, Permissions};
 use std::io::Write;
@@ -17,12 +17,12 @@ use super::tree::{Files, Spot, View};
 use super::walk::{DEEPEST, Found, Last, Step};
 use crate::runtime::value::bytes_of;
 
-/// The fate of a file's content when it is written.
+/// How an existing file is opened for writing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum How {
-    /// It goes.
+    /// Truncate the file.
     Replace,
-    /// It stays, and the new one follows.
+    /// Append to the file.
     Append,
 }
 
@@ -35,7 +35,7 @@ pub struct Written {
 }
 
 impl Written {
-    /// Adds a text. Without space, it is lost, and [`Self::has_failed`] tells.
+    /// Appends `text`. If there is no space, the text is dropped and [`Self::has_failed`] returns true.
     pub fn print(&self, text: &str) {
         let bytes = bytes_of(text);
         let count = u64::try_from(bytes.len()).unwrap_or(u64::MAX);
@@ -45,12 +45,12 @@ impl Written {
         }
     }
 
-    /// Notes that something is written that nobody knows.
+    /// Marks the content of the file as unknown.
     pub fn assume(&self) {
         self.set_mode(|mode| mode | ASSUMED);
     }
 
-    /// Whether something was lost for want of space.
+    /// Returns whether a write failed, for example for lack of space.
     pub fn has_failed(&self) -> bool {
         self.has_failed.load(Ordering::Relaxed)
     }
@@ -59,14 +59,14 @@ impl Written {
         if let Ok(data) = self.file.metadata()
             && change(data.mode()) != data.mode()
         {
-            // Then the content counts as known, or as unknown, as before.
+            // On failure, the content keeps its previous known or unknown state.
             drop(self.file.set_permissions(Permissions::from_mode(change(data.mode()) & 0o7777)));
         }
     }
 }
 
 impl View<'_> {
-    /// Opens a file for writing, and creates it if need be.
+    /// Opens a file for writing, creating it if necessary.
     pub fn write(&self, path: &str, how: How) -> Result<Written, Problem> {
         let found = self.find(path, Last::Followed)?;
         if matches!(found.step, Step::Folder(_)) {
@@ -82,14 +82,14 @@ impl View<'_> {
         let written = Written { file, files: self.files.clone(), mount, has_failed: AtomicBool::new(false) };
         match (how, &found.step) {
             (How::Replace, _) => written.set_mode(|mode| mode & !ASSUMED),
-            // Something may stand before it.
+            // The file may already have had content.
             (How::Append, Step::Unknown(_)) => written.assume(),
             (How::Append, _) => {}
         }
         Ok(written)
     }
 
-    /// Prepares a change: returns the mount that it is in, if somebody may write there and there is space.
+    /// Checks that a path is writable and reserves an inode if `is_new`. Returns the index of its mount.
     fn begin(&self, found: &Found<Spot>, is_new: bool) -> Result<Option<usize>, Problem> {
         let mount = self.mount(found);
         self.files.check_writable(mount)?;
@@ -97,7 +97,7 @@ impl View<'_> {
         Ok(mount)
     }
 
-    /// Changes the time of a file, and creates it if need be.
+    /// Updates the modification time of a file, creating it if necessary.
     pub fn touch(&self, path: &str) -> Result<(), Problem> {
         if matches!(self.find(path, Last::Followed)?.step, Step::Folder(_)) {
             return Ok(());
@@ -105,7 +105,7 @@ impl View<'_> {
         Ok(self.write(path, How::Append)?.file.set_modified(SystemTime::now())?)
     }
 
-    /// Creates a folder.
+    /// Creates a directory.
     pub fn make_folder(&self, path: &str) -> Result<(), Problem> {
         let found = self.find(path, Last::Kept)?;
         if !matches!(found.step, Step::Missing | Step::Unknown(_)) {
@@ -116,7 +116,7 @@ impl View<'_> {
         Ok(folder.make(&name)?)
     }
 
-    /// Creates a link.
+    /// Creates a symbolic link.
     pub fn make_link(&self, path: &str, target: &str) -> Result<(), Problem> {
         let found = self.find(path, Last::Kept)?;
         if !matches!(found.step, Step::Missing | Step::Unknown(_)) {
@@ -127,7 +127,7 @@ impl View<'_> {
         Ok(folder.make_link(&name, target)?)
     }
 
-    /// Removes a file, a link or an empty folder.
+    /// Removes a file, a symbolic link or an empty directory.
     pub fn remove(&self, path: &str) -> Result<(), Problem> {
         let found = self.find(path, Last::Kept)?;
         match &found.step {
@@ -141,13 +141,13 @@ impl View<'_> {
         Ok(if is_folder { folder.remove_folder(&found.name) } else { folder.remove_file(&found.name) }?)
     }
 
-    /// Returns the folder of the machine that something is in; `None` if it is mounted, or a part of the image.
+    /// Returns the host directory that contains an entry, or `None` if the entry is a mount point or part of the image.
     fn own_place(&self, found: &Found<Spot>) -> Option<Folder> {
         let folder = found.folder.real.clone()?;
         (self.mount(found) == found.folder.mount && folder.look(&found.name).is_ok()).then_some(folder)
     }
 
-    /// Gives something another path, at which there is no folder.
+    /// Renames `path` to `new`, which must not be a directory.
     pub fn rename(&self, path: &str, new: &str) -> Result<(), Problem> {
         let (from, to) = (self.find(path, Last::Kept)?, self.find(new, Last::Kept)?);
         match &from.step {
@@ -170,7 +170,7 @@ impl View<'_> {
         Ok(folder.rename(&from.name, &target, &to.name)?)
     }
 
-    /// Says who may do what with a file. Folders stay open to everybody.
+    /// Sets the permissions of a file. The permissions of directories are left unchanged.
     pub fn set_mode(&self, path: &str, mode: u32) -> Result<(), Problem> {
         let found = self.find(path, Last::Followed)?;
         match &found.step {
@@ -183,7 +183,7 @@ impl View<'_> {
             let (folder, name) = self.place(&found)?;
             let file = folder.file(&name, OFlags::RDONLY)?;
             let kept = file.metadata()?.mode() & ASSUMED;
-            // In a container, root reads everything. Here it may be somebody else who does it.
+            // Keep the file readable: root can read everything in a container, but this process may not be root.
             file.set_permissions(Permissions::from_mode((mode & 0o777) | 0o400 | kept))?;
         }
         Ok(())
@@ -208,7 +208,7 @@ mod tests {
         }
     }
 
-    /// A container with two volumes, of which one is read-only, in a folder of its own.
+    /// Creates a container with a writable and a read-only volume, in a temporary directory.
     fn container() -> (Home, Files) {
         let home = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
         let places = Places::within(&home);
@@ -273,7 +273,7 @@ mod tests {
         let all = view.names("/").unwrap();
         assert!(all.names.contains("data") && all.names.contains("tmp") && all.basis == Basis::Simulated);
         assert_eq!(view.names("/data").unwrap().names.into_iter().collect::<Vec<_>>(), ["a", "new"]);
-        assert_eq!(print(view, "/data/new/part/b", How::Replace, "3"), Ok(true), "a part of a volume is there");
+        assert_eq!(print(view, "/data/new/part/b", How::Replace, "3"), Ok(true), "the subPath directory exists");
         assert_eq!(view.read("/part/b").unwrap().text, "3");
         drop(files);
         assert!(!home.0.join("pods/u/containers/id").exists() && home.0.join("data/a").exists());
@@ -298,7 +298,7 @@ mod tests {
             }
         }
         assert_eq!(std::fs::read_to_string(home.0.join("secret")).unwrap(), "of the machine");
-        // Not even if somebody else puts a link where a folder was.
+        // Even a link that another process creates on the host cannot escape.
         std::os::unix::fs::symlink(&home.0, home.0.join("data/later")).unwrap();
         assert!(view.read("later/secret").is_err());
     }
@@ -310,7 +310,7 @@ mod tests {
         let large = "x".repeat(9 << 20);
         assert_eq!(print(view, "/data/a", How::Replace, &large), Ok(true));
         assert_eq!(print(view, "/data/b", How::Replace, &large), Ok(false));
-        assert_eq!(print(view, "/tmp/b", How::Replace, &large), Ok(true), "another place");
+        assert_eq!(print(view, "/tmp/b", How::Replace, &large), Ok(true), "each mount has its own quota");
         let names = (0..20_000).map(|number| view.make_folder(&format!("/tmp/{number}")));
         assert_eq!(names.filter_map(Result::err).next(), Some(refused(Errno::NOSPC)));
         let deep = (0..100).map(|depth| view.make_folder(&format!("/data{}", "/d".repeat(depth + 1))));
@@ -324,7 +324,7 @@ mod tests {
         assert_eq!(view.read("/data/x"), Err(refused(Errno::NOENT)));
         files.open_up();
         assert_eq!((view.read("/data/x"), view.read("/tmp/x")), (Err(Problem::Unknown), Err(Problem::Unknown)));
-        assert_eq!(view.read("/etc/config/x"), Err(refused(Errno::NOENT)), "nobody can write there");
+        assert_eq!(view.read("/etc/config/x"), Err(refused(Errno::NOENT)), "the mount is read-only");
         view.write("/tmp/x", How::Append).unwrap();
         assert_eq!(view.read("/tmp/x").unwrap().basis, Basis::Assumed);
         assert_eq!(print(view, "/tmp/x", How::Replace, "y"), Ok(true));

@@ -1,30 +1,30 @@
-//! The files of an image before anything runs in it. Pure. Of most images nobody knows which files they have, but all have
-//! the same folders, and some of these are empty.
+//! The files of an image before anything runs in it. The contents of most images are unknown, but all images have the
+//! same standard directories, and some of those are empty. Performs no I/O.
 
 /// The known contents of an image.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Contents {
-    /// It has what every system has, and nothing else.
+    /// Only the standard system files.
     #[default]
     System,
-    /// It also has an application, which may be anywhere.
+    /// The system files and an application, which may be at any path.
     Application,
 }
 
 /// The state of a path in an image.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Layer {
-    /// A folder.
+    /// A directory.
     Folder,
-    /// A link.
+    /// A symbolic link.
     Link(&'static str),
-    /// Nothing.
+    /// The path does not exist.
     Missing,
-    /// Nobody knows.
+    /// The path may or may not exist.
     Unknown,
 }
 
-/// The folders that every system has.
+/// The directories that every image has.
 pub const FOLDERS: [&str; 26] = [
     "/bin",
     "/dev",
@@ -54,12 +54,12 @@ pub const FOLDERS: [&str; 26] = [
     "/var/tmp",
 ];
 
-/// Those in which every system has something.
+/// The directories that have content in every image.
 const FULL: [&str; 9] = ["/bin", "/dev", "/etc", "/lib", "/proc", "/sbin", "/sys", "/usr", "/var"];
-/// Those in which nobody keeps anything.
+/// The directories that are empty in every image.
 const EMPTY: [&str; 5] = ["/media", "/mnt", "/run", "/tmp", "/var/tmp"];
 
-/// Says what an image has at a path without detours.
+/// Returns what an image has at a canonical path.
 pub fn layer(path: &str, contents: Contents) -> Layer {
     let is_below = |folder: &str| path.strip_prefix(folder).is_some_and(|rest| rest.starts_with('/'));
     if path == "/var/run" {
@@ -75,8 +75,8 @@ pub fn layer(path: &str, contents: Contents) -> Layer {
     }
 }
 
-/// Whether a folder may well be at a path of which nobody knows. Applications leave files in the places for temporary ones,
-/// and hardly folders.
+/// Returns whether an unknown path could plausibly be a directory. In temporary directories, applications create files
+/// but rarely subdirectories.
 pub fn may_be_folder(path: &str) -> bool {
     layer(path, Contents::Application) != Layer::Missing
 }

@@ -1,7 +1,8 @@
-//! The files of a container. Whatever path it names, it stays among them.
+//! The file system of a simulated container. No path that the container uses can escape it.
 //!
-//! `walk` follows a path, name by name, and `tree` says what each name leads to: a folder of the `machine`, one of a
-//! volume, or one that the `image` has. `reading` and `changing` are what commands do, within the `space` that there is.
+//! `walk` resolves a path one component at a time, and `tree` maps each component to a `host` directory, a volume, or a
+//! directory of the `image`. `reading` and `writing` implement the file operations of commands, within the quota that
+//! `space` enforces.
 
 mod changing;
 mod image;

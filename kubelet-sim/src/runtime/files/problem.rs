@@ -1,20 +1,20 @@
-//! Why something cannot be done with a file, in the words of Linux.
+//! Errors of simulated file operations, with the messages that Linux uses.
 
 use std::io;
 
 use rustix::io::Errno;
 
-/// Why something cannot be done with a file.
+/// The error of a file operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Problem {
-    /// It cannot be done in a real container either.
+    /// The operation would also fail in a real container.
     Refused(Errno),
-    /// Nobody knows whether the file is there.
+    /// It is unknown whether the file exists.
     Unknown,
 }
 
 impl Problem {
-    /// Says why, as commands do: `No such file or directory`.
+    /// Returns the message that commands print, such as `No such file or directory`.
     pub fn words(self) -> String {
         let Self::Refused(errno) = self else { return "Input/output error".to_owned() };
         let text = io::Error::from(errno).to_string();

@@ -1,4 +1,4 @@
-//! The ways in which commands read files and folders.
+//! File system operations that read files and directories.
 
 use std::collections::BTreeSet;
 use std::fs::Metadata;
@@ -15,50 +15,50 @@ use super::tree::{Spot, View};
 use super::walk::{Last, Step};
 use crate::runtime::value::{Basis, Value};
 
-/// The mode of a file of which nobody knows the content. On a file, the bit has no other meaning.
+/// The mode bit that marks a file's content as unknown. This is the sticky bit, which has no meaning on files.
 pub const ASSUMED: u32 = 0o1000;
 
-/// The nature of a file.
+/// The type of a file system entry.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Nature {
-    /// A file.
+    /// A regular file.
     File,
-    /// A folder.
+    /// A directory.
     Folder,
-    /// A link.
+    /// A symbolic link.
     Link,
 }
 
-/// The known properties of a file, a folder or a link.
+/// The metadata of a file, directory or link.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Info {
-    /// Its nature.
+    /// The type of the entry.
     pub nature: Nature,
-    /// Its permissions.
+    /// The permission bits.
     pub mode: u32,
-    /// Its size.
+    /// The size in bytes.
     pub bytes: u64,
-    /// When it was changed last, in seconds since 1970.
+    /// The modification time, in seconds since the Unix epoch.
     pub changed_at: i64,
     /// The target of a link.
     pub target: String,
-    /// The path of a folder, without links.
+    /// The canonical path of a directory.
     pub at: String,
-    /// Whether its content is known.
+    /// Whether the content is known.
     pub basis: Basis,
 }
 
-/// The names in a folder.
+/// The entries of a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Listing {
     /// The names, sorted.
     pub names: BTreeSet<String>,
-    /// Whether there may be others.
+    /// Whether the list is known to be complete.
     pub basis: Basis,
 }
 
 impl View<'_> {
-    /// Says what is at a path.
+    /// Returns the metadata of a path.
     pub fn info(&self, path: &str, last: Last) -> Result<Info, Problem> {
         let found = self.find(path, last)?;
         let changed_at = match &found.step {
@@ -70,7 +70,7 @@ impl View<'_> {
             nature,
             mode,
             bytes: 4_096,
-            // The files of the image are old.
+            // Entries of the image have the modification time 0.
             changed_at: changed_at.as_ref().map_or(0, Metadata::mtime),
             target: String::new(),
             at: String::new(),
@@ -79,7 +79,7 @@ impl View<'_> {
         match &found.step {
             Step::Folder(spot) => {
                 let at = if spot.at.is_empty() { "/".to_owned() } else { spot.at.clone() };
-                // Kubernetes: everybody may write to an empty volume.
+                // As in Kubernetes, an `emptyDir` volume is world-writable.
                 Ok(Info { at, ..info(Nature::Folder, if self.is_volume(spot) { 0o777 } else { 0o755 }) })
             }
             Step::Link(target) => {
@@ -125,7 +125,7 @@ impl View<'_> {
         Ok(Value { basis, ..Value::of_bytes(&bytes) })
     }
 
-    /// Lists a folder.
+    /// Lists a directory.
     pub fn names(&self, path: &str) -> Result<Listing, Problem> {
         match self.find(path, Last::Followed)?.step {
             Step::Folder(spot) => self.inside(&spot),

@@ -1,5 +1,5 @@
-//! How much fits into a volume, or beside the volumes of a container: enough to play with, and not enough to fill the
-//! machine.
+//! The quota of each volume and of a container's own files. It is large enough for experiments and too small to fill
+//! the host's disk.
 
 use std::time::{Duration, Instant};
 
@@ -9,15 +9,16 @@ use rustix::io::Errno;
 use super::machine::Folder;
 use super::walk::DEEPEST;
 
-/// The largest sum of the sizes of all files. No file is larger either.
+/// The maximum total size of all files, and therefore of a single file.
 pub const MOST_BYTES: u64 = 16 << 20;
-/// The largest number of files, folders and links.
+/// The maximum number of files, directories and links.
 const MOST_FILES: u64 = 10_000;
-/// The free space is measured again after this time, as others may write too, and after a shorter time if it is not enough.
+/// Free space is measured again after this time, because other containers may also write. A write that does not fit
+/// uses the shorter interval.
 const OLD: Duration = Duration::from_secs(10);
 const SHORT: Duration = Duration::from_secs(1);
 
-/// The space that is left in one place.
+/// The remaining quota of one volume, or of a container's own files.
 #[derive(Debug, Default)]
 pub struct Space {
     left: Mutex<Option<Left>>,
@@ -30,19 +31,19 @@ struct Left {
     measured_at: Instant,
 }
 
-/// The space that a folder uses.
+/// The disk usage of a directory.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Used {
-    /// The sizes of all files.
+    /// The total size of all files.
     pub bytes: u64,
-    /// The number of files, folders and links.
+    /// The number of files, directories and links.
     pub files: u64,
-    /// The number of folders in each other.
+    /// The nesting depth of directories.
     pub depth: usize,
 }
 
 impl Space {
-    /// Takes space for more bytes and files. `folder` opens the one that has all that is there, if there is one.
+    /// Reserves space for more bytes and files. `dir` opens the directory to measure, if it exists.
     pub fn take(&self, folder: impl Fn() -> Option<Folder>, bytes: u64, files: u64) -> Result<(), Errno> {
         let mut left = self.left.lock();
         let fits = |left: &Left| left.bytes >= bytes && left.files >= files;
@@ -64,7 +65,7 @@ impl Space {
     }
 }
 
-/// Measures what is in a folder. What changes meanwhile may count or not.
+/// Measures the disk usage of a directory. Concurrent changes may or may not be counted.
 pub fn used(folder: &Folder) -> Used {
     let mut used = Used::default();
     add(folder, 1, &mut used);

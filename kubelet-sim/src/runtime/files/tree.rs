@@ -1,4 +1,4 @@
-//! The files as a container sees them: those of its volumes where it mounts them, and its own everywhere else.
+//! The file tree that a container sees: its volumes at their mount points, and its own files everywhere else.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -15,7 +15,8 @@ use crate::runtime::value::Basis;
 use crate::volumes::bundle::{ACCOUNT, Bundle, Filled, Mount};
 use crate::volumes::places::{Places, mark, of_account};
 
-/// The files of a container. Clones are the same. Those outside of its volumes go with the last one.
+/// The file system of a container. Clones share it. Files outside the volumes are deleted when the last clone is
+/// dropped.
 #[derive(Clone)]
 pub struct Files {
     inner: Arc<Inner>,
@@ -26,22 +27,22 @@ struct Inner {
     pod: String,
     container: String,
     contents: Contents,
-    /// The folder for what it writes outside of its volumes.
+    /// The host directory for files outside the volumes.
     own: PathBuf,
-    /// Read when something first looks.
+    /// The mounts, which are read on first use.
     bundle: OnceLock<Bundle>,
-    /// The space outside of the volumes, and in each mount.
+    /// The quota for files outside the volumes, followed by the quota of each mount.
     spaces: OnceLock<Vec<Space>>,
-    /// Whether a command ran that is not simulated, which may have written anything.
+    /// Whether an unsimulated command has run, which could have written any file.
     is_open: AtomicBool,
-    /// Whether the folder for its own files is there.
+    /// Whether `private_dir` has been created.
     has_own: AtomicBool,
 }
 
 impl Inner {
     fn clear(&self) {
         if self.has_own.swap(false, Ordering::Relaxed) {
-            // The rest goes with the pod.
+            // Anything left behind is removed with the pod.
             drop(std::fs::remove_dir_all(&self.own));
         }
     }
@@ -53,26 +54,26 @@ impl Drop for Inner {
     }
 }
 
-/// A folder as a container sees it.
+/// A directory as seen by a container.
 #[derive(Debug, Clone)]
 pub struct Spot {
-    /// Its path, without links; empty for the root.
+    /// The canonical path, which is empty for the root.
     pub at: String,
-    /// The folder of the machine, if there is one yet.
+    /// The host directory, if it exists yet.
     pub real: Option<Folder>,
-    /// The mount that it is in.
+    /// The index of the mount that contains the directory.
     pub mount: Option<usize>,
 }
 
-/// The content of a mount.
+/// The source of a mount on the host.
 enum Shown {
-    /// A folder, which may not be there yet.
+    /// A directory, which may not exist yet.
     Folder(Option<Folder>),
-    /// A file: its folder and its name there.
+    /// A file, given as its directory and name.
     File(Folder, String),
 }
 
-/// The files as a command sees them that runs in a folder.
+/// The file system as seen from a working directory.
 #[derive(Clone, Copy)]
 pub struct View<'a> {
     pub(super) files: &'a Files,
@@ -80,7 +81,7 @@ pub struct View<'a> {
 }
 
 impl Files {
-    /// The files of a container. Nothing is read or written before something looks at them.
+    /// Creates the file system of a container. Nothing is read or written until it is first used.
     pub fn new(places: Places, pod: &str, container: &str, id: &str, contents: Contents) -> Self {
         let own = places.own(pod, id);
         let inner = Inner {
@@ -102,12 +103,12 @@ impl Files {
         self.inner.clear();
     }
 
-    /// Returns the files as a command in this folder sees them. An empty one is the one that commands begin in.
+    /// Returns a view with the working directory `dir`. An empty string means the container's working directory.
     pub fn seen_from<'a>(&'a self, folder: &'a str) -> View<'a> {
         View { files: self, folder: if folder.is_empty() { &self.bundle().working_folder } else { folder } }
     }
 
-    /// Returns the text of a file, if somebody knows it.
+    /// Returns the content of a file, if it is known.
     pub fn text(&self, path: &str) -> Option<String> {
         let text = self.seen_from("").read(path).ok();
         text.filter(|text| text.basis == Basis::Simulated).map(|text| text.text)
@@ -119,14 +120,15 @@ impl Files {
             let path = inner.places.bundle(&inner.pod, &inner.container);
             let mut bundle = Bundle::read(&path).unwrap_or_default();
             if bundle.mounts.iter().all(|mount| mount.at != ACCOUNT) {
-                // Kubernetes: a container has the token of its account without asking for it.
+                // As in Kubernetes, the service account token is mounted automatically.
                 let (at, folder) = (ACCOUNT.to_owned(), of_account(&inner.pod));
                 let filled = Filled::Kubelet;
                 bundle.mounts.push(Mount { at, folder, filled, is_read_only: true, ..Mount::default() });
             }
             for mount in bundle.mounts.iter().filter(|mount| mount.filled == Filled::Containers) {
                 if !mount.inside.is_empty() {
-                    // Kubernetes: a part of a volume that is missing becomes a folder. If it is a file, it is there.
+                    // As in Kubernetes, a missing `subPath` is created as a directory. This fails harmlessly if it is
+                    // an existing file.
                     drop(make(&inner.places.path(&mount.folder), &mount.inside));
                 }
             }
@@ -134,14 +136,14 @@ impl Files {
         })
     }
 
-    /// Notes that something runs that is not simulated. From now on, nobody knows what is missing.
+    /// Records that an unsimulated command has run. From now on, missing files count as unknown.
     pub fn open_up(&self) {
         self.inner.is_open.store(true, Ordering::Relaxed);
         let filled = |mount: &&Mount| !mount.is_read_only && mount.filled == Filled::Containers;
         for mount in self.bundle().mounts.iter().filter(filled) {
             let mark = mark(&self.inner.places.path(&mount.folder));
             if !mark.exists() {
-                // Without the mark, a file that is missing counts as missing.
+                // If the marker cannot be written, missing files keep counting as missing.
                 drop(mark.parent().map(std::fs::create_dir_all));
                 drop(std::fs::write(mark, ""));
             }
@@ -159,7 +161,7 @@ impl Files {
         }
     }
 
-    /// Opens what a mount shows.
+    /// Opens the source of a mount.
     fn shown(&self, mount: &Mount) -> Result<Shown, Errno> {
         let mut folder = match Folder::open(&self.inner.places.path(&mount.folder)) {
             Ok(folder) => folder,
@@ -178,7 +180,7 @@ impl Files {
         Ok(Shown::Folder(Some(folder)))
     }
 
-    /// Returns the mounts at a path or below it that are there.
+    /// Returns the existing mounts below a path.
     pub(super) fn mounts_below(&self, at: &str) -> impl Iterator<Item = &Mount> {
         let is_below = move |mount: &&Mount| mount.at.strip_prefix(at).is_some_and(|rest| rest.starts_with('/'));
         // A pod may have no token.
@@ -186,7 +188,7 @@ impl Files {
         self.bundle().mounts.iter().filter(is_below).filter(is_there)
     }
 
-    /// Returns the folder of the machine for a folder of the container, and creates it if need be.
+    /// Returns the host directory for a container directory, creating it if necessary.
     pub(super) fn made(&self, spot: &Spot) -> Result<Folder, Errno> {
         if let Some(real) = &spot.real {
             return Ok(real.clone());
@@ -204,7 +206,7 @@ impl Files {
         make(&base, &names)
     }
 
-    /// Fails if nobody may write here.
+    /// Fails if the mount, or the root file system for `None`, is read-only.
     pub(super) fn check_writable(&self, mount: Option<usize>) -> Result<(), Errno> {
         let is_read_only = match mount.and_then(|index| self.bundle().mounts.get(index)) {
             Some(mount) => mount.is_read_only,
@@ -213,7 +215,7 @@ impl Files {
         if is_read_only { Err(Errno::ROFS) } else { Ok(()) }
     }
 
-    /// Takes space for more bytes and files.
+    /// Reserves space for more bytes and files.
     pub(super) fn take(&self, mount: Option<usize>, bytes: u64, files: u64) -> Result<(), Errno> {
         let count = self.bundle().mounts.len().saturating_add(1);
         let spaces = self.inner.spaces.get_or_init(|| (0..count).map(|_| Space::default()).collect());
@@ -228,12 +230,13 @@ impl Files {
 
     /// Returns the mount at a path.
     fn mount_at(&self, at: &str) -> Option<(usize, &Mount)> {
-        // The last one hides the others.
+        // A later mount hides earlier ones.
         self.bundle().mounts.iter().enumerate().rev().find(|(_, mount)| mount.at == at)
     }
 }
 
-/// Opens a folder of the machine, and one inside it, and creates them if need be. No link leads out of the first one.
+/// Opens the directory `inside` below the host directory `base`, creating both if necessary. Links below `base` are not
+/// followed.
 fn make(base: &Path, inside: &str) -> Result<Folder, Errno> {
     std::fs::create_dir_all(base).map_err(|error| Errno::from_io_error(&error).unwrap_or(Errno::IO))?;
     let mut names = inside.split('/').filter(|name| !name.is_empty());
@@ -286,17 +289,17 @@ impl Folders for Files {
 }
 
 impl View<'_> {
-    /// The path of the folder.
+    /// Returns the working directory.
     pub fn folder(&self) -> &str {
         if self.folder.is_empty() { "/" } else { self.folder }
     }
 
-    /// Follows a path.
+    /// Resolves a path.
     pub(super) fn find(&self, path: &str, last: Last) -> Result<Found<Spot>, Problem> {
         Ok(find(self.files, self.folder, path, last)?)
     }
 
-    /// Returns the folder of the machine that something is in, and its name there. The folder is created if need be.
+    /// Returns the host directory and name of an entry, creating the directory if necessary.
     pub(super) fn place(&self, found: &Found<Spot>) -> Result<(Folder, String), Problem> {
         let at = format!("{}/{}", found.folder.at, found.name);
         if let Some((_, mount)) = self.files.mount_at(&at)
@@ -307,24 +310,24 @@ impl View<'_> {
         Ok((self.files.made(&found.folder)?, found.name.clone()))
     }
 
-    /// Returns the mount that something is in.
+    /// Returns the index of the mount that contains an entry.
     pub(super) fn mount(&self, found: &Found<Spot>) -> Option<usize> {
         let at = format!("{}/{}", found.folder.at, found.name);
         self.files.mount_at(&at).map(|(index, _)| index).or(found.folder.mount)
     }
 
-    /// Whether a folder is that of a volume which containers fill.
+    /// Returns whether a directory is the root of a volume that containers write to.
     pub(super) fn is_volume(&self, spot: &Spot) -> bool {
         self.files.mount_at(&spot.at).is_some_and(|(_, mount)| mount.filled == Filled::Containers)
     }
 
-    /// Whether something is in a volume that a real node would keep in memory.
+    /// Returns whether an entry is in a volume that a real node would keep in memory.
     pub(super) fn is_mounted_from_memory(&self, found: &Found<Spot>) -> bool {
         let mount = self.mount(found).and_then(|index| self.files.bundle().mounts.get(index));
         mount.is_some_and(|mount| mount.is_in_memory)
     }
 
-    /// Whether more may be in a folder than is known.
+    /// Returns whether a directory may have unknown entries.
     pub(super) fn may_have_more(&self, spot: &Spot) -> bool {
         let inside = format!("{}/?", spot.at);
         let is_full = spot.mount.is_none() && layer(&inside, self.files.inner.contents) == Layer::Unknown;
@@ -334,7 +337,7 @@ impl View<'_> {
 
 #[cfg(test)]
 impl Files {
-    /// The files of a container without volumes, whose image has an application.
+    /// Creates the file system of an application container without volumes.
     pub fn alone() -> Self {
         let home = std::env::temp_dir().join(format!("squall-{}", uuid::Uuid::new_v4()));
         let mut files = Self::new(Places::within(home.join("none")), "u", "c", "id", Contents::Application);

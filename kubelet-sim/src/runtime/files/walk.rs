@@ -1,61 +1,62 @@
-//! Follows a path, name by name. Pure: what a name leads to, it asks. Links and `..` lead to the root at most.
+//! Resolves a path one component at a time. Lookups go through [`DirectoryTree`], so this module performs no I/O. Links
+//! and `..` never lead above the root.
 
 use rustix::io::Errno;
 
-/// The longest path, and the largest number of links on the way (Linux).
+/// The Linux limits on the length of a path and on the number of links followed.
 const LONGEST: usize = 4_096;
 const MOST_LINKS: usize = 40;
-/// The largest number of folders in each other. Linux has no such bound, but whoever removes them would need it.
+/// The maximum nesting depth of directories. Linux has no such limit, but recursive removal needs one.
 pub const DEEPEST: usize = 64;
 
-/// The step that a name in a folder leads to.
+/// The result of looking up a name in a directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step<F> {
-    /// A folder.
+    /// A directory.
     Folder(F),
     /// A file.
     File,
-    /// Another path.
+    /// A symbolic link, with its target.
     Link(String),
-    /// Nothing.
+    /// The name does not exist.
     Missing,
-    /// Nobody knows. If something is there, it may be this folder.
+    /// The name may or may not exist. The value is the directory to continue with if it is one.
     Unknown(F),
 }
 
-/// Folders in which a path can be followed.
+/// A directory tree in which paths can be resolved.
 pub trait Folders {
-    /// A folder.
+    /// A handle to a directory.
     type Folder: Clone;
 
-    /// Returns the folder that has all others.
+    /// Returns the root directory.
     fn root(&self) -> Self::Folder;
 
-    /// Says what a name leads to, which is neither `.` nor `..`.
+    /// Looks up a name, which is neither `.` nor `..`.
     fn look(&self, folder: &Self::Folder, name: &str) -> Result<Step<Self::Folder>, Errno>;
 }
 
-/// The treatment of a link at the end of a path.
+/// How to treat a link in the last component of a path.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Last {
-    /// It is followed.
+    /// Follow the link.
     Followed,
-    /// It is meant itself.
+    /// Return the link itself.
     Kept,
 }
 
-/// The end of a path.
+/// A resolved path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Found<F> {
-    /// The folder that it is in; the root for the root.
+    /// The parent directory. The root is its own parent.
     pub folder: F,
-    /// Its name there; empty for the root.
+    /// The name in the parent directory, which is empty for the root.
     pub name: String,
-    /// The step that it leads to.
+    /// The entry that the name refers to.
     pub step: Step<F>,
 }
 
-/// Follows a path from a folder whose own path is `from`.
+/// Resolves `path` relative to the directory `from`.
 pub fn find<W: Folders>(folders: &W, from: &str, path: &str, last: Last) -> Result<Found<W::Folder>, Errno> {
     if path.is_empty() {
         return Err(Errno::NOENT);
@@ -63,7 +64,7 @@ pub fn find<W: Folders>(folders: &W, from: &str, path: &str, last: Last) -> Resu
     if path.len() > LONGEST {
         return Err(Errno::NAMETOOLONG);
     }
-    // The names that are left, the next one last.
+    // The remaining components, as a stack.
     let mut left: Vec<String> = names(path);
     if !path.starts_with('/') {
         left.extend(names(from));
@@ -105,7 +106,7 @@ pub fn find<W: Folders>(folders: &W, from: &str, path: &str, last: Last) -> Resu
     Ok(Found { folder, name, step: Step::Folder(here) })
 }
 
-/// Returns the names of a path, the last one first.
+/// Returns the components of a path in reverse order.
 fn names(path: &str) -> Vec<String> {
     path.split('/').filter(|name| !matches!(*name, "" | ".")).map(str::to_owned).rev().collect()
 }
@@ -116,7 +117,7 @@ mod tests {
 
     use super::*;
 
-    /// Folders, files and links by their paths.
+    /// Directories, files and links, by path.
     struct Model(BTreeMap<&'static str, Step<String>>);
 
     impl Folders for Model {
@@ -127,7 +128,7 @@ mod tests {
         }
 
         fn look(&self, folder: &String, name: &str) -> Result<Step<String>, Errno> {
-            assert!(!matches!(name, "" | "." | ".."), "it never asks for {name:?}");
+            assert!(!matches!(name, "" | "." | ".."), "unexpected lookup of {name:?}");
             let path = format!("{folder}/{name}");
             Ok(match self.0.get(path.as_str()) {
                 Some(Step::Folder(_)) => Step::Folder(path),
@@ -150,7 +151,7 @@ mod tests {
     fn found(model: &Model, from: &str, path: &str, last: Last) -> Result<String, Errno> {
         find(model, from, path, last).map(|found| {
             let kind = match found.step {
-                Step::Folder(path) => format!("folder {path}"),
+                Step::Folder(path) => format!("dir {path}"),
                 Step::Unknown(path) => format!("perhaps {path}"),
                 Step::File => "file".to_owned(),
                 Step::Link(target) => format!("link {target}"),
@@ -164,14 +165,14 @@ mod tests {
     fn a_path_is_followed_name_by_name() {
         let model = model(&[("/a/up", "../c"), ("/a/out", "/../../c"), ("/a/self", "self"), ("/c/gone", "/no")]);
         for (from, path, expected) in [
-            ("", "/", "/: folder "),
-            ("", "/a//./b/", "/a/b: folder /a/b"),
-            ("", "/a/b/..", "/a: folder /a"),
-            ("", "/../../..", "/: folder "),
+            ("", "/", "/: dir "),
+            ("", "/a//./b/", "/a/b: dir /a/b"),
+            ("", "/a/b/..", "/a: dir /a"),
+            ("", "/../../..", "/: dir "),
             ("/a", "f", "/a/f: file"),
             ("/a/b", "../f", "/a/f: file"),
             ("", "/a/new", "/a/new: nothing"),
-            ("", "/a/up", "/c: folder /c"),
+            ("", "/a/up", "/c: dir /c"),
             ("", "/a/out/x", "/c/x: nothing"),
             ("", "/c/gone", "/no: nothing"),
             ("", "/app/x/y", "/app/x/y: perhaps /app/x/y"),
@@ -195,8 +196,8 @@ mod tests {
         );
     }
 
-    /// Whatever links there are, and whatever path: each ends, and at a place below the root. `look` of the model also
-    /// checks that it is never asked for a way up.
+    /// For any combination of links and paths, resolution terminates and stays below the root. The model also asserts
+    /// that `..` is never looked up.
     #[test]
     fn no_path_leads_out_or_goes_on_for_ever() {
         let targets = ["..", "../..", "/..", "/a/l", "l", "../l", "b/../../..", "/a/b/m", "../../a/l/l", "x"];

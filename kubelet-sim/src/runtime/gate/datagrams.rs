@@ -1,4 +1,5 @@
-//! UDP. For each port that a program has, the gate has one at the pod's address, and passes on what arrives at either.
+//! UDP relaying. For each UDP port of a program, the proxy binds the same port at the pod's address and forwards
+//! datagrams in both directions.
 
 use std::collections::{BTreeSet, HashMap};
 use std::net::{SocketAddr, SocketAddrV4};
@@ -15,13 +16,13 @@ use super::{Shared, listening, name_server};
 use crate::environment::NAME_SERVER;
 use crate::keeper::netlink::Transport;
 
-/// The most destinations that a port remembers.
+/// The maximum number of destinations remembered per port.
 const ROUTES: usize = 1_024;
 
-/// For each address that a program has sent to: the pod that was chosen, and where that listens.
+/// Maps each destination of a program to the chosen pod and the address at which that pod is bound.
 type Routes = Arc<Mutex<HashMap<SocketAddrV4, (SocketAddr, SocketAddr)>>>;
 
-/// The ports of a room.
+/// The UDP ports of a sandbox.
 pub struct Datagrams {
     shared: Arc<Shared>,
     ports: Mutex<HashMap<u16, Port>>,
@@ -34,18 +35,18 @@ struct Port {
 }
 
 impl Datagrams {
-    /// Begins without ports.
+    /// Creates a relay without ports.
     pub fn new(shared: Arc<Shared>) -> Self {
         Self { shared, ports: Mutex::default() }
     }
 
-    /// Has these ports, and no others.
+    /// Opens the given ports and closes all others.
     pub fn keep(&self, wanted: &BTreeSet<u16>) {
         self.ports.lock().retain(|port, _| wanted.contains(port));
         wanted.iter().for_each(|port| drop(self.port(*port)));
     }
 
-    /// Takes a datagram of a program. One that leads nowhere is lost.
+    /// Forwards a datagram from a program. A datagram without a reachable destination is dropped.
     pub fn take(&self, packet: &Packet<'_>) {
         let network = &self.shared.network;
         if packet.to == NAME_SERVER {
@@ -59,7 +60,8 @@ impl Datagrams {
         }
     }
 
-    /// Returns where a datagram goes. As with kube-proxy, it is the same pod for as long as the service has that.
+    /// Returns the destination of a datagram. As with kube-proxy, the same pod is used while it remains an endpoint of
+    /// the Service.
     fn route(&self, routes: &Routes, asked: SocketAddrV4) -> Option<SocketAddr> {
         let behind = self.shared.stand_ins.lock().behind(*asked.ip());
         if let Some(client) = behind {
@@ -78,7 +80,7 @@ impl Datagrams {
         Some(at)
     }
 
-    /// Returns a port, and opens it if need be.
+    /// Returns the socket and routes of a port, opening the port if necessary.
     fn port(&self, number: u16) -> Option<(Arc<UdpSocket>, Routes)> {
         let mut ports = self.ports.lock();
         if !ports.contains_key(&number) && ports.len() < PORTS {
@@ -94,13 +96,14 @@ impl Datagrams {
     }
 }
 
-/// Sends what arrives at a port into the room. An answer comes from the address that the program has asked.
+/// Injects the datagrams that arrive at a port into the sandbox. A response appears to come from the address that the
+/// program sent to.
 async fn read(shared: Arc<Shared>, socket: Arc<UdpSocket>, routes: Routes, port: u16) {
     while socket.readable().await.is_ok() {
         let mut data = Vec::with_capacity(1 << 16);
         let Ok((_, SocketAddr::V4(from))) = socket.try_recv_buf_from(&mut data) else { continue };
         let asked = routes.lock().iter().find(|(_, (_, at))| *at == from.into()).map(|(asked, _)| *asked);
-        // Only a stand-in leads back to whoever is outside the cluster.
+        // A sender outside the cluster can only be replied to through an alias.
         let stand_in = || SocketAddrV4::new(shared.stand_ins.lock().of(from), from.port());
         let seen = asked.or_else(|| Some(from).filter(|_| shared.network.is_near(*from.ip()))).unwrap_or_else(stand_in);
         shared.send(&datagram(seen, SocketAddrV4::new(shared.address, port), &data));

@@ -1,5 +1,5 @@
-//! Connections to programs. The gate listens at the pod's address while a program listens in its room, and no longer: until
-//! then a connection is refused. Linux tells nobody when a program begins to listen, so the gate looks.
+//! Inbound connections to programs. The proxy listens at the pod's address only while a program listens in the sandbox,
+//! so earlier connections are refused. Linux has no notification for new listeners, so the proxy polls.
 
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeSet, HashMap};
@@ -21,18 +21,18 @@ use super::{Shared, carry};
 use crate::keeper::netlink::{self, Transport};
 use crate::runtime::app;
 
-/// The pause between two looks is this share of the time since something last happened, within these bounds.
+/// The poll interval is the time since the last change divided by this number, clamped to the bounds below.
 const SHARE: u32 = 5;
 const PAUSES: (Duration, Duration) = (Duration::from_millis(5), Duration::from_secs(1));
-/// The most ports of a pod, of each protocol.
+/// The maximum number of ports per pod and protocol.
 pub const PORTS: usize = 256;
 const BACKLOG: u32 = 1_024;
 
-/// Keeps the ports at the pod's address like those in its room.
+/// Keeps the ports at the pod's address in sync with the ports in the sandbox.
 pub async fn mirror(shared: Arc<Shared>, directory: OwnedFd, datagrams: Arc<Datagrams>) {
     let (mut open, mut work, mut since) = (HashMap::<u16, AbortHandle>::new(), JoinSet::new(), Instant::now());
     let ((connections, mut arrived), forwarder) = (mpsc::channel(1), shared.clone());
-    // They outlive their listener, as those of a program that drains do.
+    // Connections outlive their listener, as they do for a program that is draining.
     work.spawn(async move {
         let mut carried = JoinSet::new();
         while let Some((client, port)) = arrived.recv().await {
@@ -61,15 +61,16 @@ pub async fn mirror(shared: Arc<Shared>, directory: OwnedFd, datagrams: Arc<Data
     }
 }
 
-/// Returns the ports that others may reach: a program that listens at `localhost` is not among them.
+/// Returns the ports that are reachable from outside the pod, which excludes ports bound to `localhost`.
 fn ports(shared: &Shared, directory: &OwnedFd, transport: Transport) -> BTreeSet<u16> {
     let all =
-        netlink::listeners(directory, transport, 0).inspect_err(|error| tracing::warn!(%error, "no ports are known"));
+        netlink::listeners(directory, transport, 0).inspect_err(|error| tracing::warn!(%error, "could not list the sandbox's listening ports"));
     let public = all.into_iter().flatten().filter(|at| at.ip().is_unspecified() || at.ip() == shared.address);
     public.map(|at| at.port()).collect::<BTreeSet<_>>().into_iter().take(PORTS).collect()
 }
 
-/// A program of the machine may have the port. An event of the pod says so, and the next look tries again.
+/// Listens on a port at the pod's address. This fails if a host process uses the port; a pod event reports that, and
+/// the next poll tries again.
 fn listen(shared: &Shared, port: u16) -> Option<TcpListener> {
     let address = SocketAddr::from((shared.address, port));
     let socket = app::open(address).ok()?;
@@ -80,7 +81,7 @@ fn listen(shared: &Shared, port: u16) -> Option<TcpListener> {
 async fn accept(listener: TcpListener, port: u16, connections: mpsc::Sender<(TcpStream, u16)>) {
     loop {
         match listener.accept().await {
-            // The receiver ends with this task.
+            // The receiver is only dropped together with this task.
             Ok((client, _)) => drop(connections.send((client, port)).await),
             // Too many files are open.
             Err(_) => tokio::time::sleep(PAUSES.1).await,
@@ -92,7 +93,8 @@ async fn forward(shared: Arc<Shared>, client: TcpStream, port: u16) {
     match connect(&shared, port).await {
         Ok(server) => drop(carry(client, server).await),
         Err(_) => {
-            // It has just stopped to listen. A reset is the nearest thing to a refusal that is left.
+            // The program has just stopped listening. The connection is already accepted, so a reset is the closest
+            // thing to refusing it.
             shared.stirred.notify_one();
             drop(client.set_zero_linger());
         }

@@ -1,8 +1,9 @@
-//! The gate between the network of a room and that of the cluster, which is the loopback of the machine. A real program and
-//! a simulated one so reach each other, and the same faults meet both.
+//! The sandbox network proxy, which connects a sandbox's network to the cluster network on the host's loopback
+//! interface. Real and simulated programs can therefore reach each other, and the same faults affect both.
 //!
-//! `inbound` listens at the pod's address wherever its programs listen. `outbound` connects for them, `datagrams` carries
-//! UDP both ways, and `name_server` answers their questions. `packet` has the bytes.
+//! `inbound` listens at the pod's address on every port that its programs listen on. `outbound` opens connections on
+//! their behalf, `datagrams` relays UDP in both directions, and `name_server` responds to their DNS queries. `packet`
+//! parses and builds packets.
 
 mod datagrams;
 mod inbound;
@@ -31,37 +32,38 @@ use datagrams::Datagrams;
 use outbound::Outbound;
 use packet::Packet;
 
-/// The first of the addresses that stand in for others in a room (RFC 2544: nobody has them).
+/// The first alias address. Inside a sandbox, aliases represent external peers. RFC 2544 reserves this range, so no
+/// real host uses it.
 const STAND_INS: Ipv4Addr = Ipv4Addr::new(198, 18, 0, 0);
 
-/// Opens some TCP sockets in a room. It blocks.
+/// Opens a batch of TCP sockets in a sandbox. The call blocks.
 pub type Opener = Arc<dyn Fn() -> io::Result<Vec<OwnedFd>> + Send + Sync>;
 
-/// The gate of a room. Its work and its connections end when it is dropped.
+/// The network proxy of a sandbox. Dropping it stops its tasks and closes its connections.
 pub struct Gate {
     shared: Arc<Shared>,
     _work: JoinSet<()>,
 }
 
-/// Says that a program runs behind a gate, until it is dropped.
+/// Counts a program as running behind the proxy until this guard is dropped.
 pub struct Presence(Arc<Shared>);
 
 struct Shared {
     network: Network,
     address: Ipv4Addr,
-    /// Sends packets into the room.
+    /// The socket that injects packets into the sandbox.
     entering: OwnedFd,
     opener: Opener,
-    /// Sockets in the room that no connection has taken yet.
+    /// Unused sockets in the sandbox's network namespace.
     spare: Mutex<Vec<OwnedFd>>,
     stand_ins: Mutex<StandIns>,
-    /// Tells that programs may soon begin or stop to listen.
+    /// Notified when programs may soon start or stop listening.
     stirred: Notify,
     programs: AtomicUsize,
 }
 
 impl Gate {
-    /// Begins to work with the sockets of a room, in the order in which the keeper makes them.
+    /// Starts a proxy with the sockets of a sandbox, in the order in which the supervisor returns them.
     pub fn open(network: Network, address: Ipv4Addr, sockets: [OwnedFd; 4], opener: Opener) -> io::Result<Self> {
         let [leaving, entering, relay, directory] = sockets;
         let (spare, stand_ins, stirred, programs) = Default::default();
@@ -75,14 +77,14 @@ impl Gate {
         Ok(Self { shared, _work: work })
     }
 
-    /// Notes that a program runs.
+    /// Registers a running program.
     pub fn presence(&self) -> Presence {
         self.shared.programs.fetch_add(1, Ordering::Relaxed);
         self.stir();
         Presence(self.shared.clone())
     }
 
-    /// Has the gate look often for a while where programs listen.
+    /// Makes the proxy poll for listening ports more often for a while.
     pub fn stir(&self) {
         self.shared.stirred.notify_one();
     }
@@ -95,22 +97,22 @@ impl Drop for Presence {
     }
 }
 
-/// The socket with the packets that leave a room. It is read as one for datagrams is.
+/// The socket that captures the packets leaving a sandbox. It is read like a UDP socket.
 struct Leaving(Option<UdpSocket>);
 
 impl Drop for Leaving {
     fn drop(&mut self) {
-        // Closing it waits for the kernel for some milliseconds.
+        // Closing the socket blocks in the kernel for several milliseconds.
         if let Some((socket, runtime)) = self.0.take().zip(tokio::runtime::Handle::try_current().ok()) {
             runtime.spawn_blocking(move || drop(socket));
         }
     }
 }
 
-/// Takes each packet that leaves a room, and each connection that comes of them.
+/// Handles the packets that leave a sandbox, and the relay connections that result from them.
 async fn pass_on(leaving: Leaving, relay: TcpListener, mut outbound: Outbound, datagrams: Arc<Datagrams>) {
     let Some(leaving) = &leaving.0 else { return };
-    // Its pages are touched only by a pod that sends so much at once.
+    // The buffer's pages are only touched if a pod sends that much at once.
     let mut bytes = Vec::with_capacity(1 << 16);
     loop {
         bytes.clear();
@@ -127,14 +129,14 @@ async fn pass_on(leaving: Leaving, relay: TcpListener, mut outbound: Outbound, d
 }
 
 impl Shared {
-    /// Sends a packet into the room. One that is lost is sent again by its sender, or was a datagram.
+    /// Injects a packet into the sandbox. Errors are ignored, because TCP retransmits and UDP is unreliable.
     fn send(&self, packet: &[u8]) {
         rustix::net::sendto(&self.entering, packet, SendFlags::empty(), &SocketAddrV4::new(self.address, 0)).ok();
     }
 }
 
-/// Returns where something of the cluster listens for an address. A program of the machine that listens at all of its
-/// addresses would answer at those of the cluster too, and no pod may reach that.
+/// Returns the socket address at which a cluster address is actually served. Only exact binds count: a host process
+/// bound to the wildcard address would also respond at cluster addresses, and pods must not reach it.
 fn listening(transport: Transport, address: SocketAddr) -> Option<SocketAddr> {
     if !address.ip().is_loopback() {
         return Some(address);
@@ -145,9 +147,9 @@ fn listening(transport: Transport, address: SocketAddr) -> Option<SocketAddr> {
     [Some(address), carrier(address)].into_iter().flatten().find(is_bound)
 }
 
-/// Carries bytes both ways. If one side is reset, so is the other. Returns whether the second one has answered.
+/// Copies data in both directions, and propagates a reset from either side. Returns whether the server sent any data.
 async fn carry(mut client: TcpStream, mut server: TcpStream) -> bool {
-    // Neither changes what arrives.
+    // Failing to set these options only affects latency.
     drop(client.set_nodelay(true).and_then(|()| server.set_nodelay(true)));
     let carried = copy_bidirectional(&mut client, &mut server).await;
     if carried.is_err() {
@@ -156,7 +158,7 @@ async fn carry(mut client: TcpStream, mut server: TcpStream) -> bool {
     matches!(carried, Ok((_, 1..)))
 }
 
-/// The address that stands in for each address and port outside. The oldest one is used again when all are taken.
+/// Maps external socket addresses to alias addresses. When all aliases are in use, the oldest is reused.
 #[derive(Default)]
 struct StandIns {
     numbers: HashMap<SocketAddrV4, u16>,

@@ -1,4 +1,5 @@
-//! The cluster's name server (Kubernetes: the specification of DNS-based discovery). It knows no name outside the cluster.
+//! The cluster DNS server, which follows the Kubernetes DNS-Based Service Discovery specification. It does not resolve
+//! names outside the cluster.
 
 use std::net::Ipv4Addr;
 
@@ -11,12 +12,12 @@ use tokio::net::TcpStream;
 use crate::runtime::network::Network;
 
 const SERVICES: &str = ".svc.cluster.local";
-/// How long an answer may be kept, in seconds: CoreDNS's default.
+/// The TTL of records in seconds, which is the CoreDNS default.
 const LIFETIME: u32 = 5;
-/// The longest answer in a datagram.
+/// The maximum size of a response over UDP.
 pub const DATAGRAM: usize = 512;
 
-/// Answers the queries on a connection until it ends.
+/// Responds to the queries on a TCP connection until it closes.
 pub async fn converse(mut stream: TcpStream, network: &Network) -> std::io::Result<()> {
     loop {
         let mut query = vec![0; stream.read_u16().await?.into()];
@@ -27,7 +28,7 @@ pub async fn converse(mut stream: TcpStream, network: &Network) -> std::io::Resu
     }
 }
 
-/// Answers a query with at most so many bytes; `None` if it is no query.
+/// Builds a response of at most `max_bytes` bytes. Returns `None` if the message is not a query.
 pub fn answer(query: &[u8], names: &[cri::HostName], longest: usize) -> Option<Vec<u8>> {
     let query = Packet::parse(query).ok().filter(|query| !query.has_flags(PacketFlag::RESPONSE))?;
     let (question, mut reply) = (query.questions.first()?, Packet::new_reply(query.id()));
@@ -64,7 +65,7 @@ fn records(name: &str, names: &[cri::HostName]) -> Vec<RData<'static>> {
     let address = |address: Ipv4Addr| RData::A(A { address: address.into() });
     if let Some(backwards) = name.strip_suffix(".in-addr.arpa") {
         let wanted = backwards.rsplit('.').collect::<Vec<_>>().join(".");
-        // The name of a pod comes after that of its service.
+        // A pod's record follows its Service's record, so the last match is the most specific.
         let entry = names.iter().rfind(|entry| entry.addresses.contains(&wanted));
         return entry.map(|entry| RData::PTR(PTR(whole(&entry.name)))).into_iter().collect();
     }
@@ -80,7 +81,8 @@ fn records(name: &str, names: &[cri::HostName]) -> Vec<RData<'static>> {
     texts.map(|text| text.parse().map_or_else(|_| alias(text), address)).collect()
 }
 
-/// Returns the records of `_http._tcp.web.default`: one for the service, or one for each pod of a headless one.
+/// Returns the SRV records of a name such as `_http._tcp.web.default`: one for the Service, or one per pod if the
+/// Service is headless.
 fn of_port(name: &str, names: &[cri::HostName]) -> Option<Vec<RData<'static>>> {
     let (dot, _) = name.match_indices('.').nth(1)?;
     let (port, dotted) = name.split_at(dot);
@@ -124,7 +126,7 @@ mod tests {
         let mut query = Packet::new_query(7);
         query.questions.push(Question::new(Name::new_unchecked(name), kind.into(), CLASS::IN.into(), false));
         let bytes = answer(&query.build_bytes_vec().unwrap(), &names, longest).unwrap();
-        assert_eq!(answer(&bytes, &names, longest), None, "an answer gets none");
+        assert_eq!(answer(&bytes, &names, longest), None, "a response is not a query");
         let reply = Packet::parse(&bytes).unwrap();
         let texts = reply.answers.iter().map(|record| match &record.rdata {
             RData::A(a) => Ipv4Addr::from(a.address).to_string(),

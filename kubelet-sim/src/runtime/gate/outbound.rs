@@ -1,6 +1,7 @@
-//! Connections that programs open. The first packet is held until the other side has accepted, so a refusal is a refusal and a
-//! dead node a timeout. From then on, packets go back into the room with other addresses: to the relay, as if they came from a
-//! stand-in for their destination. So it is Linux that speaks TCP.
+//! Outbound connections from programs. The SYN is held until the destination accepts, so the program sees a refused
+//! connection or a timeout exactly as it would in a cluster. After that, packets are rewritten and injected back into
+//! the sandbox: they go to the relay and appear to come from an alias of their destination. The kernel therefore
+//! handles TCP on both ends.
 
 use std::collections::HashMap;
 use std::net::SocketAddrV4;
@@ -19,24 +20,24 @@ use crate::environment::NAME_SERVER;
 use crate::keeper::netlink::Transport;
 use crate::keeper::room::RELAY;
 
-/// The most connections that a pod has opened. Further ones wait.
+/// The maximum number of outbound connections per pod. Further connections wait.
 const MOST: usize = 4_096;
-/// How long Linux asks for a connection, and how long a program may take to go on once it is accepted.
+/// How long Linux retries a SYN, and how long a program may take to complete the handshake once it is accepted.
 const ASKING: Duration = Duration::from_secs(130);
 const HANDSHAKE: Duration = Duration::from_secs(10);
 
 /// A connection that the relay has not accepted yet.
 enum Opening {
-    /// The other side has not answered.
+    /// The destination has not responded yet.
     Dialing,
-    /// It has. The relay's end is awaited.
+    /// The destination has accepted. Waiting for the relay's end of the connection.
     Accepted(oneshot::Sender<TcpStream>),
 }
 
-/// The connections being opened, by the address that the relay sees.
+/// The pending connections, by the source address that the relay sees.
 type Openings = Arc<Mutex<HashMap<SocketAddrV4, Opening>>>;
 
-/// The connections of a room.
+/// The outbound connections of a sandbox.
 pub struct Outbound {
     shared: Arc<Shared>,
     openings: Openings,
@@ -44,12 +45,12 @@ pub struct Outbound {
 }
 
 impl Outbound {
-    /// Begins without connections.
+    /// Creates a handler without connections.
     pub fn new(shared: Arc<Shared>) -> Self {
         Self { shared, openings: Openings::default(), connections: JoinSet::new() }
     }
 
-    /// Takes a packet of a program, or of the relay.
+    /// Handles a packet from a program or from the relay.
     pub fn take(&mut self, packet: &Packet<'_>) {
         let shared = &self.shared;
         if packet.from == RELAY {
@@ -74,16 +75,16 @@ impl Outbound {
         }
     }
 
-    /// Takes a connection that the relay has accepted.
+    /// Handles a connection that the relay has accepted.
     pub fn accepted(&self, stream: TcpStream, stand_in: SocketAddrV4) {
         if let Some(Opening::Accepted(waiting)) = self.openings.lock().remove(&stand_in) {
-            // If it is too late, the connection ends.
+            // If the handshake has timed out, the connection is closed.
             drop(waiting.send(stream));
         }
     }
 }
 
-/// The request for a connection, with the packets that grant and refuse it.
+/// A connection request, with the prepared packets that accept or refuse it.
 struct Request {
     shared: Arc<Shared>,
     openings: Openings,
@@ -99,7 +100,7 @@ impl Request {
         let network = &self.shared.network;
         if self.to == NAME_SERVER {
             if let Some(stream) = self.grant().await {
-                // It ends with the error that nothing more comes.
+                // The session normally ends with an end-of-file error.
                 drop(name_server::converse(stream, network).await);
             }
             return;
@@ -129,7 +130,7 @@ impl Request {
         self.shared.send(&self.refusal);
     }
 
-    /// Returns the relay's end of the connection; `None` if the program has given up.
+    /// Completes the handshake and returns the relay's end of the connection, or `None` if the program has given up.
     async fn grant(&self) -> Option<TcpStream> {
         let (waiting, accepted) = oneshot::channel();
         self.openings.lock().insert(self.stand_in, Opening::Accepted(waiting));

@@ -1,4 +1,4 @@
-//! Reads and writes the packets of a room: IPv4 with TCP or UDP. Pure.
+//! Parses and builds IPv4 packets that carry TCP or UDP. Performs no I/O.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -7,25 +7,25 @@ use crate::keeper::netlink::{Transport, field};
 const SYN: u8 = 0x02;
 const RESET: u8 = 0x04;
 const ACK: u8 = 0x10;
-/// The length of a header without options, and that of both ports.
+/// The length of an IPv4 header without options, and the length of the two port fields.
 const HEADER: usize = 20;
 const PORTS: usize = 4;
 
-/// A packet.
+/// A TCP or UDP packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Packet<'a> {
-    /// Its protocol.
+    /// The transport protocol.
     pub transport: Transport,
-    /// Its sender.
+    /// The source address.
     pub from: SocketAddrV4,
-    /// Its receiver.
+    /// The destination address.
     pub to: SocketAddrV4,
-    /// All that follows the ports.
+    /// The bytes after the port fields.
     rest: &'a [u8],
 }
 
 impl<'a> Packet<'a> {
-    /// Reads a packet; `None` for another protocol, or for a fragment.
+    /// Parses a packet. Returns `None` for other protocols and for fragments.
     pub fn read(bytes: &'a [u8]) -> Option<Self> {
         let first = *bytes.first()?;
         let is_whole = u16::from_be_bytes(field(bytes, 6)?) & 0x3fff == 0;
@@ -37,29 +37,29 @@ impl<'a> Packet<'a> {
         Some(Self { transport, from: end(12, 0)?, to: end(16, 2)?, rest: body.get(PORTS..)? })
     }
 
-    /// Whether it asks for a connection.
+    /// Returns whether the packet is a SYN that opens a connection.
     pub fn opens(&self) -> bool {
         self.rest.get(9).is_some_and(|flags| flags & (SYN | ACK) == SYN)
     }
 
-    /// The data of a datagram.
+    /// Returns the payload of a UDP datagram.
     pub fn data(&self) -> &'a [u8] {
         self.rest.get(4..).unwrap_or_default()
     }
 
-    /// Returns the same packet between other ends.
+    /// Returns the packet's bytes with other source and destination addresses.
     pub fn between(&self, from: SocketAddrV4, to: SocketAddrV4) -> Vec<u8> {
         Self { from, to, ..*self }.write()
     }
 
-    /// Returns the answer that refuses the connection which it asks for.
+    /// Returns the RST packet that refuses this SYN.
     pub fn refusal(&self) -> Vec<u8> {
         let next = field(self.rest, 0).map_or(0, u32::from_be_bytes).wrapping_add(1);
         let rest = [[0; 4], next.to_be_bytes(), [5 << 4, RESET | ACK, 0, 0], [0; 4]].concat();
         Packet { transport: Transport::Tcp, from: self.to, to: self.from, rest: &rest }.write()
     }
 
-    /// Linux fills in the length and the checksum of the header.
+    /// Serializes the packet. Linux fills in the length and checksum of the IP header.
     fn write(&self) -> Vec<u8> {
         let (number, ends) = (self.transport.number(), [self.from.ip().octets(), self.to.ip().octets()].concat());
         let ports = [self.from.port(), self.to.port()].map(u16::to_be_bytes).concat();
@@ -69,7 +69,7 @@ impl<'a> Packet<'a> {
             bytes.iter_mut().skip(at).zip(sum.to_be_bytes()).for_each(|(byte, value)| *byte = value);
         };
         set(&mut bytes, 0);
-        // For UDP, 0 means that there is none.
+        // For UDP, a checksum of 0 means no checksum.
         if self.transport == Transport::Tcp {
             let length = u16::try_from(self.rest.len().saturating_add(PORTS)).unwrap_or(u16::MAX);
             let sum = checksum(&[&[0, number], &length.to_be_bytes(), bytes.get(12..).unwrap_or_default()]);
@@ -79,13 +79,13 @@ impl<'a> Packet<'a> {
     }
 }
 
-/// Returns the packet of a datagram.
+/// Builds a UDP packet.
 pub fn datagram(from: SocketAddrV4, to: SocketAddrV4, data: &[u8]) -> Vec<u8> {
     let length = u16::try_from(data.len().saturating_add(8)).unwrap_or(u16::MAX);
     Packet { transport: Transport::Udp, from, to, rest: &[&length.to_be_bytes()[..], &[0; 2], data].concat() }.write()
 }
 
-/// RFC 1071. Only the last part may have an odd length.
+/// Computes the Internet checksum (RFC 1071). Only the last part may have an odd length.
 fn checksum(parts: &[&[u8]]) -> u16 {
     let mut sum = 0_u64;
     for part in parts {

@@ -2,17 +2,17 @@
 
 use crate::keeper::landlock::unrestricted_operations;
 
-/// How a keeper confines its programs.
+/// How a supervisor confines its programs.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Confinement {
     /// Each pod has its own namespaces.
     Namespaces,
-    /// Programs run on the machine, and Landlock restricts their access to files.
+    /// Programs run on the host, and Landlock restricts their file access.
     Landlock {
-        /// Why there are no namespaces.
+        /// The reason why namespaces are unavailable.
         reason: String,
     },
-    /// Programs have all of the user's rights, because the user asked for that.
+    /// Programs run with all of the user's privileges, at the user's request.
     Unconfined,
 }
 

@@ -1,4 +1,5 @@
-//! The streams of real programs: pipes or a terminal, on their way to the log and to whoever is attached.
+//! The standard streams of real programs. They are pipes or a terminal, and are forwarded to the log and to attached
+//! clients.
 
 use std::fs::File;
 use std::io;
@@ -10,39 +11,40 @@ use futures_util::future::join_all;
 use rustix::pty::{self, OpenptFlags};
 use rustix::termios::{Winsize, tcsetwinsize};
 use squall_proto::squall::cri::v1 as cri;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::unix::pipe::{Receiver, Sender};
 use tokio::sync::{Mutex, broadcast, mpsc, watch};
 
-/// The longest piece, and the longest line of a log (as with containerd).
+/// The maximum size of a chunk and, as in containerd, of a log line.
 const PIECE: usize = 16 << 10;
-/// Number of pieces that somebody who is attached may lag behind. A program waits for nobody.
+/// The number of chunks that an attached client may lag behind. A program is never blocked by a slow client.
 const BEHIND: usize = 64;
-/// A stream that is silent for so long after its command has ended belongs to what that has left running.
+/// Stop reading a stream that is silent for this long after its command has exited. Only a leftover background process
+/// keeps it open.
 const SILENCE: Duration = Duration::from_millis(200);
 const SIZE: Winsize = Winsize { ws_row: 24, ws_col: 80, ws_xpixel: 0, ws_ypixel: 0 };
 
-/// A stream, and the kind of its pieces.
-type Output = (fn(Bytes) -> Piece, Receiver);
+/// An output stream, and the constructor for its chunks.
+type Output = (fn(Bytes) -> Chunk, Receiver);
 
-/// Our ends of the streams of a program.
+/// The runtime's ends of a program's standard streams.
 pub struct Streams {
     input: Option<Sender>,
     outputs: Vec<Output>,
 }
 
-/// The streams of a container's program, for those who attach to it.
+/// The streams of a container's main process, for attached clients.
 pub struct Console {
     input: Mutex<Option<Sender>>,
-    /// Whether the input ends with the first who types.
+    /// Whether standard input closes when the first attached client closes it (`stdinOnce`).
     is_once: bool,
-    output: broadcast::Sender<Piece>,
+    output: broadcast::Sender<Chunk>,
     is_closed: watch::Sender<bool>,
 }
 
 impl Streams {
-    /// Returns our ends, and the three of the program.
+    /// Opens the streams. Returns the runtime's ends and the program's three ends.
     pub fn open(has_input: bool, is_terminal: bool) -> io::Result<(Self, [OwnedFd; 3])> {
         let reader =
             |end: OwnedFd| rustix::io::ioctl_fionbio(&end, true).map(|()| Receiver::from_owned_fd_unchecked(end));
@@ -52,7 +54,7 @@ impl Streams {
             pty::unlockpt(&ours).and_then(|()| tcsetwinsize(&ours, SIZE))?;
             let theirs = pty::ioctl_tiocgptpeer(&ours, flags)?;
             let input = has_input.then(|| Sender::from_owned_fd_unchecked(ours.try_clone()?)).transpose()?;
-            let outputs: Vec<Output> = vec![(Piece::Stdout, reader(ours)??)];
+            let outputs: Vec<Output> = vec![(Chunk::Stdout, reader(ours)??)];
             return Ok((Self { input, outputs }, [theirs.try_clone()?, theirs.try_clone()?, theirs]));
         }
         let (input, read) = if has_input {
@@ -63,15 +65,15 @@ impl Streams {
         };
         let (output, errors) = (io::pipe()?, io::pipe()?);
         let outputs: Vec<Output> =
-            vec![(Piece::Stdout, reader(output.0.into())??), (Piece::Stderr, reader(errors.0.into())??)];
+            vec![(Chunk::Stdout, reader(output.0.into())??), (Chunk::Stderr, reader(errors.0.into())??)];
         Ok((Self { input, outputs }, [read, output.1.into(), errors.1.into()]))
     }
 
-    /// Carries all bytes between a command and whoever runs it. Returns its exit code.
+    /// Relays the streams between a command and its client, and returns the exit code.
     pub async fn converse(
         self,
         stdin: mpsc::Receiver<Bytes>,
-        output: &mpsc::Sender<Piece>,
+        output: &mpsc::Sender<Chunk>,
         ended: impl Future<Output = i32>,
     ) -> i32 {
         let has_ended = &watch::Sender::new(false);
@@ -84,7 +86,7 @@ impl Streams {
                 };
                 let read = tokio::select! { biased; read = next(&mut stream) => read, () = silent => None };
                 let Some(bytes) = read else { return };
-                // The command is dropped when nobody reads.
+                // If the client has disconnected, the command is about to be dropped.
                 drop(output.send(piece(bytes)).await);
             }
         });
@@ -101,14 +103,14 @@ impl Streams {
     }
 }
 
-/// Waits for bytes; `None` at the end, which a terminal tells by an error.
+/// Reads the next chunk. Returns `None` at the end of the stream, which a terminal reports as an error.
 async fn next(stream: &mut Receiver) -> Option<Bytes> {
     stream.readable().await.ok()?;
     let mut bytes = Vec::with_capacity(PIECE);
     stream.read_buf(&mut bytes).await.ok().filter(|length| *length > 0).map(|_| bytes.into())
 }
 
-/// Passes typed input on until it ends. Input is dropped once the program has closed its end.
+/// Forwards input until it ends. Input is discarded once the program has closed its end.
 async fn type_into(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Bytes>) {
     while let Some(bytes) = stdin.recv().await {
         if let Some(open) = input
@@ -120,19 +122,19 @@ async fn type_into(input: &mut Option<Sender>, mut stdin: mpsc::Receiver<Bytes>)
 }
 
 impl Console {
-    /// Takes the input of a container's program.
+    /// Creates the console of a container, taking over the input from `streams`.
     pub fn of(streams: &mut Streams, settings: &cri::Process) -> Self {
         let (input, output) = (Mutex::new(streams.input.take()), broadcast::Sender::new(BEHIND));
         Self { input, is_once: settings.stdin_once, output, is_closed: watch::Sender::new(false) }
     }
 
-    /// Passes the output on, until it ends.
+    /// Forwards the output to the log and to attached clients until it ends.
     pub async fn tell(&self, streams: Streams, log: &(dyn Fn(String) + Sync)) {
         let telling = streams.outputs.into_iter().map(|(piece, mut stream)| async move {
             let mut begun = Vec::new();
             while let Some(bytes) = next(&mut stream).await {
                 lines(&mut begun, &bytes, &mut |line| log(line));
-                // Mostly, nobody is attached.
+                // Usually no client is attached.
                 drop(self.output.send(piece(bytes)));
             }
             if !begun.is_empty() {
@@ -142,15 +144,15 @@ impl Console {
         join_all(telling).await;
     }
 
-    /// Says that the program has ended.
+    /// Signals that the program has exited.
     pub fn close(&self) {
         self.is_closed.send_replace(true);
-        // Somebody who is attached may hold it for as long as they like.
+        // Do not wait for the lock, because an attached client may hold it indefinitely.
         drop(self.input.try_lock().map(|mut input| input.take()));
     }
 
-    /// Shows the output from now on, until the program has ended. One at a time may type.
-    pub async fn attach(&self, stdin: Option<mpsc::Receiver<Bytes>>, output: &mpsc::Sender<Piece>) {
+    /// Streams new output to a client until the program exits. Only one client at a time may send input.
+    pub async fn attach(&self, stdin: Option<mpsc::Receiver<Bytes>>, output: &mpsc::Sender<Chunk>) {
         let (mut pieces, mut is_closed) = (self.output.subscribe(), self.is_closed.subscribe());
         let showing = async {
             loop {
@@ -176,7 +178,7 @@ impl Console {
     }
 }
 
-/// Adds bytes to a line that has begun, and tells each line that is complete or too long.
+/// Appends bytes to the partial line, and calls `on_line` for each line that is complete or too long.
 fn lines(begun: &mut Vec<u8>, bytes: &[u8], tell: &mut dyn FnMut(String)) {
     for part in bytes.split_inclusive(|byte| *byte == b'\n') {
         let line = part.strip_suffix(b"\n");
@@ -201,6 +203,6 @@ mod tests {
         }
         let (mut begun, mut count) = (Vec::new(), 0);
         (0..10).for_each(|_| lines(&mut begun, &[b'x'; PIECE / 2], &mut |_| count += 1));
-        assert_eq!(count, 5, "a line without an end is cut");
+        assert_eq!(count, 5, "an overlong line is split");
     }
 }

@@ -1,5 +1,5 @@
-//! The runtime's side of its keeper. It is started with the first real container, so others pay nothing for it. All but
-//! waiting for an end blocks.
+//! The runtime's client for the sandbox supervisor. The supervisor is started with the first real container, so other
+//! clusters do not pay for it. All operations block, except waiting for an exit.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Shutdown};
@@ -25,51 +25,51 @@ use crate::runtime::app::KILLED;
 use crate::runtime::gate::Gate;
 use crate::runtime::network::Network;
 
-/// How long the keeper and a new process may take to answer.
+/// How long the supervisor and a new process may take to respond.
 const PATIENCE: Duration = Duration::from_secs(60);
 
-/// The keeper of this process, if it has needed one.
+/// Starts the supervisor of this process on demand.
 pub struct Keepers {
     how: ProcessImages,
     current: Mutex<Option<Arc<Keeper>>>,
 }
 
-/// A keeper that has started.
+/// A running supervisor.
 pub struct Keeper {
-    /// How it confines its programs.
+    /// How the supervisor confines its programs.
     pub confinement: Confinement,
     line: Mutex<UnixStream>,
     process: Mutex<std::process::Child>,
 }
 
-/// The namespaces of a pod, and their way to the cluster.
+/// The namespaces of a pod, and their connection to the cluster network.
 pub struct Room {
-    /// The way to the cluster.
+    /// The proxy to the cluster network.
     pub gate: Gate,
     spaces: Arc<[OwnedFd; 4]>,
 }
 
-/// A program that runs. It is killed when this is dropped.
+/// A running program. Dropping this kills it.
 pub struct Child {
-    /// Its number on the machine.
+    /// The PID on the host.
     pub pid: i32,
-    /// A handle that never means another process.
+    /// A pidfd, which never refers to another process.
     pub handle: Arc<OwnedFd>,
     end: tokio::net::UnixStream,
 }
 
 impl Keepers {
-    /// Begins without a keeper; `None` if no program is to run.
+    /// Creates the slot without starting a supervisor. Returns `None` if process images are disabled.
     pub fn of(how: ProcessImages) -> Option<Self> {
         (how != ProcessImages::Off).then(|| Self { how, current: Mutex::default() })
     }
 
-    /// Returns whether programs run in a sandbox, and not with all of the user's rights.
+    /// Returns whether programs run in a sandbox instead of with all of the user's privileges.
     pub fn confines_programs(&self) -> bool {
         self.how != ProcessImages::Plain
     }
 
-    /// Returns a keeper that lives.
+    /// Returns the running supervisor, starting one if necessary.
     pub fn get(&self) -> io::Result<Arc<Keeper>> {
         let mut current = self.current.lock();
         if let Some(keeper) = current.as_ref().filter(|keeper| matches!(keeper.process.lock().try_wait(), Ok(None))) {
@@ -80,7 +80,7 @@ impl Keepers {
         Ok(current.insert(Arc::new(keeper?)).clone())
     }
 
-    /// Starts a keeper with the strongest confinement that works on this machine.
+    /// Starts a supervisor with the strongest confinement that works on this host.
     fn start_confined(&self) -> io::Result<Keeper> {
         let reason = match Keeper::start(Confinement::Namespaces).and_then(Keeper::tried) {
             Err(error) if !is_passing(&error) => format!("Linux allows no namespaces here ({error})"),
@@ -94,15 +94,14 @@ impl Keepers {
             Err(error) if !is_passing(&error) => Err(io::Error::new(
                 io::ErrorKind::Unsupported,
                 format!(
-                    "it cannot be confined, so it needs an explicit --process-images plain, which gives it all of \
-                 your rights: {reason}, and Landlock is not available ({error})"
+                    "the program cannot be confined, so it needs an explicit --process-images plain, which gives it all of your rights: {reason}, and Landlock is not available ({error})"
                 ),
             )),
             result => result,
         }
     }
 
-    /// Ends all programs, and waits until they are gone.
+    /// Kills all programs and waits until they have exited.
     pub fn end(&self) {
         self.current.lock().take().inspect(|keeper| keeper.end());
     }
@@ -111,7 +110,7 @@ impl Keepers {
 impl Keeper {
     fn start(confinement: Confinement) -> io::Result<Self> {
         let (line, theirs) = talk()?;
-        // In a group of its own, it outlives a signal to the runtime's, and cleans up.
+        // In its own process group, the supervisor survives a signal to the runtime's group and can clean up.
         let process = in_role("keeper").stdin(OwnedFd::from(theirs)).stdout(Stdio::null()).process_group(0).spawn()?;
         let keeper = Self { confinement, line: Mutex::new(line), process: Mutex::new(process) };
         wire::send(&keeper.line.lock(), &(keeper.confinement == Confinement::Namespaces), &[])?;
@@ -119,7 +118,7 @@ impl Keeper {
         Ok(keeper)
     }
 
-    /// Makes a container without a program: a machine may allow some steps of that, and not all.
+    /// Creates an empty container as a test, because a host may allow only some of the required steps.
     fn tried(self) -> io::Result<Self> {
         let plan =
             RoomPlan { address: Ipv4Addr::new(127, 64, 0, 2), host_name: "trial".to_owned(), sysctls: Vec::new() };
@@ -145,11 +144,11 @@ impl Keeper {
     fn end(&self) {
         let ended = self.line.lock().shutdown(Shutdown::Both).and_then(|()| self.process.lock().wait());
         if let Err(error) = ended {
-            tracing::warn!(%error, "the keeper may still run");
+            tracing::warn!(%error, "could not stop the sandbox supervisor");
         }
     }
 
-    /// Sends a request. Returns the socket on which its answer comes.
+    /// Sends a request, and returns the socket on which the response arrives.
     fn ask(&self, request: &Request, files: &[BorrowedFd<'_>]) -> io::Result<UnixStream> {
         let (ours, theirs) = talk()?;
         wire::send(&self.line.lock(), &(), &[theirs.as_fd()])?;
@@ -158,7 +157,7 @@ impl Keeper {
         Ok(ours)
     }
 
-    /// Makes the room of a pod.
+    /// Creates the sandbox of a pod.
     pub fn room(self: &Arc<Self>, settings: &cri::Process, network: Network) -> io::Result<Room> {
         let IpAddr::V4(address) = network.pod().address else { return Err(io::ErrorKind::Unsupported.into()) };
         let sysctls = settings.sysctls.iter().map(|sysctl| (sysctl.name.clone(), sysctl.value.clone())).collect();
@@ -175,7 +174,8 @@ impl Keeper {
         Ok(Room { gate: Gate::open(network, address, sockets, Arc::new(opener))?, spaces })
     }
 
-    /// Starts a program with these streams. It sees the processes that `beside` sees, if that is given.
+    /// Starts a program with the given streams. If `target` is given, the program joins the PID namespace of that
+    /// process.
     pub fn launch(
         &self,
         launch: &Launch,
@@ -220,14 +220,14 @@ impl Drop for Keeper {
     }
 }
 
-/// Whether an error says that the machine is short of something now, and not that it forbids rooms. Those of the keeper
-/// arrive as text.
+/// Returns whether an error is a temporary resource shortage, as opposed to the host forbidding sandboxes. The
+/// supervisor's errors arrive as text, so this matches on the message.
 fn is_passing(error: &io::Error) -> bool {
     let (text, shortages) = (error.to_string(), [Errno::AGAIN, Errno::NOMEM, Errno::MFILE, Errno::NFILE]);
     text.contains("ulimit") || shortages.iter().any(|shortage| text.contains(&shortage.to_string()))
 }
 
-/// Returns our end of a conversation, and the other one.
+/// Creates a socket pair with timeouts on the first socket, which the runtime keeps.
 fn talk() -> io::Result<(UnixStream, UnixStream)> {
     let (ours, theirs) = UnixStream::pair()?;
     ours.set_read_timeout(Some(PATIENCE))?;
@@ -236,12 +236,12 @@ fn talk() -> io::Result<(UnixStream, UnixStream)> {
 }
 
 impl Child {
-    /// Sends a signal, unless the program has ended.
+    /// Sends a signal, unless the program has exited.
     pub fn signal(&self, signal: Signal) {
         rustix::process::pidfd_send_signal(&*self.handle, signal).ok();
     }
 
-    /// Waits for the exit code. Without its keeper, it was killed.
+    /// Waits for the exit code. If the supervisor has died, the program counts as killed.
     pub async fn ended(&mut self) -> i32 {
         self.end.read_u8().await.map_or(KILLED, i32::from)
     }

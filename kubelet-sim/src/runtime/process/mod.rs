@@ -1,7 +1,7 @@
-//! Containers whose image is a real program.
+//! Containers that run a real program.
 //!
-//! `orders` decides what is started, and with which files. `keepers` has that done, with the strongest `confinement`
-//! that Linux allows. `console` carries the streams, and `watch` looks at what a container uses.
+//! `launch_plan` decides what to start and with which files. `supervisor` starts it with the strongest `confinement`
+//! that Linux allows. `console` handles the standard streams, and `monitor` tracks the container's resource usage.
 
 mod confinement;
 mod console;
@@ -18,7 +18,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use rustix::process::Signal;
 use squall_proto::squall::cri::v1 as cri;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as Chunk;
 use tokio::sync::{mpsc, watch::Receiver};
 
 use super::app::{Exit, Order};
@@ -35,53 +35,53 @@ use keepers::{Child, Keeper, Room};
 use orders::Orders;
 use watch::{Bounds, Excess};
 
-/// How long the last output of a container is waited for. In a plain one, a daemon may keep the streams open.
+/// How long to wait for the last output of a container. Without a PID namespace, a daemon may keep the streams open.
 const LAST_WORDS: Duration = Duration::from_secs(1);
 /// The exit code of a command that could not be started.
 const NOT_STARTED: i32 = 126;
 
-/// A container to start.
+/// Everything needed to start a container.
 pub struct Wanted {
-    /// The request of its kubelet.
+    /// The kubelet's request.
     pub request: cri::StartContainerRequest,
-    /// Its id.
+    /// The container ID.
     pub id: String,
-    /// Its program.
+    /// The program to run.
     pub program: Installed,
-    /// The project of its cluster.
+    /// The project of the cluster.
     pub project: Arc<Project>,
-    /// The network of its pod.
+    /// The network of the pod.
     pub network: Network,
-    /// The folders of the cluster.
+    /// The directories of the cluster.
     pub places: Places,
-    /// The other real containers of its pod, with their names, oldest first.
+    /// The other real containers of the pod and their names, oldest first.
     pub siblings: Vec<(String, Arc<Process>)>,
 }
 
-/// A real container, running or ended. Its pod's room lasts as long as one of them is kept.
+/// A real container, running or exited. The pod's sandbox lives as long as one of its `Process` values does.
 pub struct Process {
     keeper: Arc<Keeper>,
     room: Option<Arc<Room>>,
     handle: Arc<OwnedFd>,
-    /// The orders of further commands in it, but for their words.
+    /// The launch template for `exec`. The caller sets the arguments.
     further: Launch,
     console: Console,
-    /// The folder with what it has for itself.
+    /// The container's private directory.
     own: PathBuf,
 }
 
-/// The program of a container that has started. It is killed when this is dropped.
+/// The running main process of a container. Dropping this kills the process.
 pub struct Started {
     /// The container.
     pub process: Arc<Process>,
-    /// Sentences on what is not as its pod says.
+    /// Messages about behavior that differs from the pod spec.
     pub warnings: Vec<String>,
     child: Child,
     streams: Streams,
     bounds: Bounds,
 }
 
-/// Starts a container. It blocks.
+/// Starts a container. This function blocks.
 pub fn start(keepers: &Keepers, wanted: &Wanted) -> io::Result<Started> {
     let keeper = keepers.get()?;
     let settings = wanted.request.process.clone().unwrap_or_default();
@@ -106,7 +106,8 @@ pub fn start(keepers: &Keepers, wanted: &Wanted) -> io::Result<Started> {
 }
 
 impl Started {
-    /// Attends to the container until it has ended. `quote` hears its lines too, and its signals and its end.
+    /// Supervises the container until it exits. `on_line` receives each output line, and a line for each signal and for
+    /// the exit.
     pub async fn run(
         self,
         mut orders: Receiver<Order>,
@@ -149,7 +150,7 @@ impl Started {
         match excess {
             Some(Excess::Memory) => Exit { code, reason: Some("OOMKilled") },
             Some(Excess::Bound(what)) => {
-                write(format!("squall: the container is killed: it has {what}"));
+                write(format!("squall: the container was killed because it has {what}"));
                 Exit::with(code)
             }
             None => Exit::with(code),
@@ -158,13 +159,13 @@ impl Started {
 }
 
 impl Process {
-    /// Runs a command in the container, or attaches to its program. Returns the exit code; a command is killed if this is
-    /// dropped.
+    /// Runs a command in the container, or attaches to its main process, and returns the exit code. Dropping the future
+    /// kills the command.
     pub async fn exec(
         self: Arc<Self>,
         request: cri::ExecRequest,
         stdin: mpsc::Receiver<Bytes>,
-        output: &mpsc::Sender<Piece>,
+        output: &mpsc::Sender<Chunk>,
     ) -> i32 {
         if request.command.is_empty() {
             self.console.attach(request.stdin.then_some(stdin), output).await;
@@ -178,14 +179,14 @@ impl Process {
         match starting.await.map_err(io::Error::other).flatten() {
             Ok((mut child, streams)) => streams.converse(stdin, output, child.ended()).await,
             Err(error) => {
-                // Whoever is gone needs no reason.
-                drop(output.send(Piece::Stderr(format!("{error}\n").into())).await);
+                // The client may have disconnected.
+                drop(output.send(Chunk::Stderr(format!("{error}\n").into())).await);
                 NOT_STARTED
             }
         }
     }
 
-    /// Returns the end of the message that it has left, and removes its files.
+    /// Returns the end of the termination message, and removes the container's private files.
     pub fn take_message(&self) -> String {
         let message = orders::message(&self.own).unwrap_or_default();
         // If this fails, the files are removed with their pod.

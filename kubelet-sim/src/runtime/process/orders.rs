@@ -1,4 +1,5 @@
-//! Decides what a real container runs, with which variables and files, and makes the folders that it mounts.
+//! Builds the launch spec of a real container (command, environment and files), and creates the directories that it
+//! mounts.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, Permissions};
@@ -20,25 +21,25 @@ use crate::runtime::farewell::LONGEST;
 use crate::volumes::bundle::{ACCOUNT, Bundle, Filled, place};
 use crate::volumes::places::of_account;
 
-/// The file with the message of a container, in its own folder.
+/// The name of the termination message file in the container's private directory.
 const MESSAGE: &str = "termination-log";
-/// The sizes of `/dev/shm`, as with containerd, of a volume in memory that names none, and of the largest one.
+/// The size of `/dev/shm` (as in containerd), and the default and maximum size of a memory-backed volume.
 const SHARED_MEMORY: u64 = 64 << 20;
 const IN_MEMORY: u64 = 256 << 20;
 const MOST_IN_MEMORY: u64 = 1 << 30;
 
-/// The start of a container.
+/// The plan for starting a container.
 pub struct Orders {
-    /// The orders of its process.
+    /// The launch spec of the main process.
     pub launch: Launch,
-    /// The folder with what it has for itself.
+    /// The container's private directory.
     pub own: PathBuf,
-    /// The folders on disk that it may write to.
+    /// The directories on disk that the container may write to.
     pub written: Vec<PathBuf>,
 }
 
 impl Orders {
-    /// Prepares the files of a container.
+    /// Prepares the files of a container and builds its launch spec.
     pub fn of(wanted: &Wanted, settings: &cri::Process, confinement: &Confinement) -> io::Result<Self> {
         let Wanted { request, program, project, places, .. } = wanted;
         let is_in_room = *confinement == Confinement::Namespaces;
@@ -83,7 +84,8 @@ impl Orders {
             fs::create_dir_all(&temporary)?;
             let directories = [("HOME", &root), ("POD_ROOT", &root), ("TMPDIR", &temporary)];
             told.extend(directories.map(|(name, path)| (name.to_owned(), path.display().to_string())));
-            // Not all of `own`: the program could replace its termination message by a link, which the runtime would read.
+            // Do not make the whole private directory writable: the program could replace its termination message with
+            // a link, which the runtime would follow.
             let writable = vec![root.clone(), temporary];
             written.extend(writable.clone());
             let place = if *confinement == Confinement::Unconfined {
@@ -104,8 +106,9 @@ impl Orders {
     }
 }
 
-/// Kubernetes: `command` replaces the entry point and its arguments, and `args` the arguments. A command with the name of
-/// the program means the program, wherever the real image has it.
+/// Returns the command line. As in Kubernetes, `command` replaces the entry point and its arguments, and `args`
+/// replaces the arguments. A command with the same file name as the program refers to the program, whatever its path in
+/// the real image.
 fn words(program: &Installed, request: &cri::StartContainerRequest) -> Vec<String> {
     let Some((first, rest)) = request.command.split_first() else {
         return [&program.command[..], if request.args.is_empty() { &program.args } else { &request.args }].concat();
@@ -115,7 +118,7 @@ fn words(program: &Installed, request: &cri::StartContainerRequest) -> Vec<Strin
     [std::slice::from_ref(first), rest, &request.args].concat()
 }
 
-/// Returns the variables that each program has, unless its image or its pod says otherwise.
+/// Returns the default environment variables, which the image and the pod may override.
 fn told(wanted: &Wanted, settings: &cri::Process, confinement: &Confinement) -> BTreeMap<String, String> {
     let is_in_room = *confinement == Confinement::Namespaces;
     let declared = wanted.request.ports.first().and_then(|port| u16::try_from(*port).ok());
@@ -133,7 +136,7 @@ fn told(wanted: &Wanted, settings: &cri::Process, confinement: &Confinement) -> 
     all.into_iter().chain(terminal).map(|(name, value)| (name.to_owned(), value)).collect()
 }
 
-/// Returns what a container mounts: what each has, and then its own volumes, which may cover that.
+/// Returns the mounts of a container: the standard ones, followed by its own volumes, which may hide them.
 fn volumes(wanted: &Wanted, bundle: &Bundle, own: &Path) -> io::Result<Vec<Volume>> {
     let (places, uid) = (&wanted.places, &wanted.request.pod_uid);
     let whole = |folder: PathBuf, at: &str| Volume { folder, at: place(at), ..Volume::default() };
@@ -142,7 +145,7 @@ fn volumes(wanted: &Wanted, bundle: &Bundle, own: &Path) -> io::Result<Vec<Volum
     let account = Volume { is_read_only: true, ..whole(places.path(&of_account(uid)), ACCOUNT) };
     all.extend([message, account].into_iter().filter(|volume| !volume.at.is_empty() && volume.folder.exists()));
     for mount in &bundle.mounts {
-        // A small volume is memory too, so that it can be full.
+        // A small volume is also kept in memory, so its size limit can be enforced.
         let memory = match (mount.is_in_memory && mount.filled == Filled::Containers, mount.bytes) {
             (true, bytes) => Some(bytes.map_or(IN_MEMORY, |bytes| bytes.min(MOST_IN_MEMORY))),
             (false, bytes) => bytes.filter(|bytes| *bytes <= IN_MEMORY),
@@ -168,11 +171,11 @@ fn resolve_links(volume: &Volume) -> io::Result<Volume> {
     Ok(Volume { folder: path, inside: String::new(), ..volume.clone() })
 }
 
-/// Makes a folder with links where a container would have its volumes.
+/// Creates a directory with symbolic links at the paths where a container would mount its volumes.
 fn link(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     fs::create_dir_all(root.join("run")).and_then(|()| fs::create_dir_all(root.join("var")))?;
     symlink("../run", root.join("var/run"))?;
-    // The deepest first: a volume within another one leaves no room for the link to that.
+    // Link the deepest volumes first. An outer volume is then skipped, because its path already exists.
     volumes.sort_by_key(|volume| std::cmp::Reverse(volume.at.len()));
     for volume in volumes {
         let at = root.join(volume.at.trim_start_matches('/'));
@@ -189,7 +192,7 @@ fn link(root: &Path, mut volumes: Vec<Volume>) -> io::Result<()> {
     Ok(())
 }
 
-/// Reads the end of the message in the own folder of a container.
+/// Reads the end of the termination message in a container's private directory.
 pub fn message(own: &Path) -> io::Result<String> {
     let (mut file, mut bytes) = (File::open(own.join(MESSAGE))?, Vec::new());
     let longest = u64::try_from(LONGEST).unwrap_or(u64::MAX);

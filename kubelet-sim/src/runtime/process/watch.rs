@@ -1,5 +1,5 @@
-//! Looks at what a real container uses, and says when that is too much. A control group would need rights that most users
-//! lack, and would stay when its owner is killed.
+//! Monitors the resource usage of a real container and detects when it exceeds a limit. This polls instead of using a
+//! cgroup, which would need privileges that most users lack and would leak when its owner is killed.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -10,36 +10,36 @@ use tokio::time::{Instant, sleep};
 
 use crate::runtime::usage::Meter;
 
-/// The time between two looks at the processes of a container with a limit, of another one, and at its folders.
+/// The poll intervals for the processes of a container with and without a memory limit, and for its directories.
 const WITH_LIMIT: Duration = Duration::from_millis(250);
 const WITHOUT: Duration = Duration::from_secs(1);
 const FOLDERS: Duration = Duration::from_secs(2);
-/// The most processes of a container, where Linux does not hold it to fewer.
+/// The maximum number of processes in a container, unless Linux enforces a lower limit.
 const PROCESSES: usize = 2_048;
-/// The most that its volumes on disk hold together.
+/// The maximum total size and file count of a container's volumes on disk.
 const BYTES: u64 = 1 << 30;
 const FILES: u64 = 100_000;
 
-/// The bounds of a container.
+/// The limits of a container.
 pub struct Bounds {
-    /// Its limit of memory in bytes; 0 for none.
+    /// The memory limit in bytes, or 0 for none.
     pub memory: u64,
-    /// The folders on disk that it may write to.
+    /// The directories on disk that the container may write to.
     pub folders: Vec<PathBuf>,
-    /// Whether it has a `/proc` of its own.
+    /// Whether the container has its own `/proc`.
     pub is_in_room: bool,
 }
 
 /// The reason to kill a container.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Excess {
-    /// It is beyond its own limit of memory.
+    /// The container exceeded its memory limit.
     Memory,
-    /// It is beyond a bound of all containers.
+    /// The container exceeded a limit that applies to all containers.
     Bound(&'static str),
 }
 
-/// Counts what the container of a process uses, until that is too much.
+/// Meters the container whose main process is `pid`, until it exceeds a limit.
 pub async fn until_exceeded(pid: i32, bounds: &Bounds, meter: &Meter) -> Excess {
     let of_processes = async {
         let mut counted = Duration::ZERO;
@@ -56,7 +56,8 @@ pub async fn until_exceeded(pid: i32, bounds: &Bounds, meter: &Meter) -> Excess 
             meter.add(time.saturating_sub(counted), Instant::now());
             meter.note_memory(memory);
             counted = counted.max(time);
-            // Processes that were forked share most of their pages. It is slow to ask how many.
+            // Forked processes share most of their pages. Measuring the exact share is slow, so only do it when the
+            // estimate exceeds the limit.
             let exact = || {
                 sum(all.iter().map(|folder| {
                     let rollup = text(folder, "smaps_rollup");
@@ -81,17 +82,17 @@ pub async fn until_exceeded(pid: i32, bounds: &Bounds, meter: &Meter) -> Excess 
     tokio::select! { excess = of_processes => excess, excess = of_folders => excess }
 }
 
-/// Returns the folders in `/proc` of all processes in a container.
+/// Returns the `/proc` directories of all processes in a container.
 fn in_room(pid: i32) -> Vec<PathBuf> {
     let entries = fs::read_dir(format!("/proc/{pid}/root/proc")).into_iter().flatten().flatten();
     let numbered = entries.filter(|entry| entry.file_name().as_encoded_bytes().iter().all(u8::is_ascii_digit));
-    // Those of a container that was added to look at it have other mounts.
+    // Skip the processes of ephemeral containers, which have a different mount namespace.
     let own = fs::read_link(format!("/proc/{pid}/ns/mnt")).ok();
     let is_own = |folder: &PathBuf| fs::read_link(folder.join("ns/mnt")).ok().is_none_or(|mounts| Some(mounts) == own);
     numbered.map(|entry| entry.path()).filter(is_own).take(PROCESSES.saturating_add(1)).collect()
 }
 
-/// Returns those of a process and its descendants.
+/// Returns the `/proc` directories of a process and its descendants.
 fn family(pid: i32) -> Vec<PathBuf> {
     let (mut found, mut next) = (Vec::new(), vec![PathBuf::from(format!("/proc/{pid}"))]);
     while let Some(folder) = next.pop().filter(|_| found.len() <= PROCESSES) {
@@ -105,7 +106,7 @@ fn family(pid: i32) -> Vec<PathBuf> {
     found
 }
 
-/// A process that has just ended uses nothing.
+/// Reads a `/proc` file. Returns an empty string if the process has just exited.
 fn text(folder: &std::path::Path, name: &str) -> String {
     fs::read(folder.join(name)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
 }
@@ -125,18 +126,18 @@ fn are_full(mut folders: Vec<PathBuf>) -> bool {
     false
 }
 
-/// The use of one process.
+/// The resource usage of one process.
 #[derive(Debug, PartialEq, Eq)]
 struct Used {
-    /// Its time on processors, with that of the children that it has reaped.
+    /// The CPU time, including that of reaped children.
     time: Duration,
-    /// Its memory, without the pages of files, which Linux would drop.
+    /// The memory usage, without file-backed pages, which Linux can drop.
     memory: u64,
 }
 
 impl Used {
     fn read(stat: &str, status: &str) -> Self {
-        // The name is in brackets and may contain anything. Times are in hundredths of a second.
+        // The name is in parentheses and may contain any character. Times are in hundredths of a second.
         let fields = stat.rsplit_once(") ").unwrap_or_default().1.split(' ');
         let ticks = sum(fields.skip(11).take(4).filter_map(|field| field.parse().ok()));
         let of = |name| bytes(status, name);

@@ -1,4 +1,4 @@
-//! The subcommands of agnhost, the image of Kubernetes' own tests.
+//! The subcommands of agnhost, the Kubernetes test image.
 
 use squall_proto::squall::cri::v1 as cri;
 
@@ -6,10 +6,11 @@ use super::{Chosen, Command, Identity, Program, Server};
 use crate::runtime::site::Site;
 use crate::runtime::tools::duration;
 
-/// The names of its program.
+/// The paths of the agnhost binary.
 pub(super) const NAMES: [&str; 2] = ["/agnhost", "/agnhost-2"];
 
-/// Chooses the program of a subcommand: `netexec --http-port=8083`. The first word of the line is the name of the program.
+/// Chooses the program for a subcommand such as `netexec --http-port=8083`. `name` is the path that the binary was
+/// called by.
 pub(super) fn choose(name: &str, args: &[String], environment: &[cri::Variable], runs_once: bool) -> Chosen {
     let text = |name: &str| {
         let mut words = args.iter().flat_map(|arg| arg.split('='));
@@ -42,7 +43,7 @@ pub(super) fn choose(name: &str, args: &[String], environment: &[cri::Variable],
     Chosen { program, ignored: None }
 }
 
-/// A script that writes so many lines like those of an apiserver, in this time.
+/// Returns a script that writes `lines` API-server-style log lines over `millis` milliseconds.
 fn log(lines: u16, millis: u64) -> String {
     let pause = millis.checked_div(lines.into()).unwrap_or(0);
     let (seconds, rest) = (pause / 1_000, pause % 1_000);
@@ -50,14 +51,15 @@ fn log(lines: u16, millis: u64) -> String {
     format!("for i in $(seq 0 {}); do echo \"{line}\"; sleep {seconds}.{rest:03}; done", lines.saturating_sub(1))
 }
 
-/// The certificate that is named for it.
+/// Returns the TLS certificate that the arguments specify.
 fn identity(args: &[String]) -> Option<Identity> {
     let path =
         |name: &str| args.iter().find_map(|arg| arg.trim_start_matches('-').strip_prefix(name)).map(str::to_owned);
     Some(Identity { certificate: path("tls-cert-file=")?, key: path("tls-private-key-file=")? })
 }
 
-/// The ports of a porter: it serves on 8080 if it has a variable `SERVE_PORT_8080`.
+/// Returns the ports of the `porter` subcommand. For example, the variable `SERVE_PORT_8080` makes it serve on port
+/// 8080.
 fn porter(environment: &[cri::Variable]) -> Vec<u16> {
     let prefixes = ["SERVE_PORT_", "SERVE_TLS_PORT_"];
     let number = |name: &str| prefixes.iter().find_map(|prefix| name.strip_prefix(prefix))?.parse().ok();

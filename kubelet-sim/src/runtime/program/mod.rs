@@ -1,4 +1,4 @@
-//! The program of a container: its image's server, or the command that its pod gives instead.
+//! Chooses what a simulated container runs: the server of its image, or the command that its pod specifies.
 
 mod agnhost;
 
@@ -9,7 +9,7 @@ use super::site::Site;
 use super::tools::{self, name_of, waits};
 use crate::catalogue::{Image, Nature};
 
-/// Images that nobody described, but whose entry point is simulated: `curlimages/curl`.
+/// Images that are not in the catalog but whose entry point is simulated, such as `curlimages/curl`.
 const ENTRY_POINTS: [&str; 7] = ["curl", "dockerize", "k8s-wait-for", "kubectl", "wait-for", "wait-for-it", "wait4x"];
 
 /// The program of a container.
@@ -17,31 +17,31 @@ const ENTRY_POINTS: [&str; 7] = ["curl", "dockerize", "k8s-wait-for", "kubectl",
 pub enum Program {
     /// A server.
     Server(Server),
-    /// A command, and the server that it may end in.
+    /// A command, and the server that it may start.
     Command(Command, Option<Server>),
-    /// A shell that waits for somebody to type.
+    /// An interactive shell that waits for input.
     Terminal,
-    /// A process that does nothing until it is told to end.
+    /// A process that does nothing until it is stopped.
     Pause,
 }
 
 /// A command.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Command {
-    /// Its name and its arguments; without any, it ends at once.
+    /// The command name and arguments. An empty command exits immediately.
     pub words: Vec<String>,
-    /// Whether it ends when it is told to.
+    /// Whether the command handles SIGTERM and exits.
     pub traps: bool,
 }
 
-/// A server: the ports that it listens on, and its answers.
+/// A simulated server.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Server {
-    /// The ports.
+    /// The ports to listen on.
     pub ports: Vec<u16>,
-    /// Its answers.
+    /// The site that produces the responses.
     pub site: Site,
-    /// What it shows to clients that encrypt, if it can.
+    /// The TLS certificate, if the server has one.
     pub identity: Option<Identity>,
 }
 
@@ -50,23 +50,24 @@ pub struct Server {
 pub struct Identity {
     /// The path of the certificate.
     pub certificate: String,
-    /// The path of its key.
+    /// The path of the private key.
     pub key: String,
 }
 
-/// A program, and the part of its command that has no effect.
+/// The chosen program, and the part of its command that has no effect.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Chosen {
     /// The program.
     pub program: Program,
-    /// A command, or a part of one, that nothing here can run.
+    /// A command, or part of one, that is not simulated.
     pub ignored: Option<String>,
 }
 
-/// Returns the text of a file, if somebody knows it.
+/// Returns the content of a file, if it is known.
 pub type Read<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// Chooses the program of a container. Kubernetes: `command` replaces the image's entry point, and `args` its arguments.
+/// Chooses the program of a container. As in Kubernetes, `command` replaces the image's entry point and `args` replaces
+/// its arguments.
 #[must_use]
 pub fn choose(image: &Image, request: &cri::StartContainerRequest, read: Read<'_>) -> Chosen {
     let chosen = |program| Chosen { program, ignored: None };
@@ -81,7 +82,7 @@ pub fn choose(image: &Image, request: &cri::StartContainerRequest, read: Read<'_
     }
     match image.nature {
         Nature::Agnhost => agnhost::choose(agnhost::NAMES[0], &request.args, &request.environment, request.runs_once),
-        // A shell without a terminal reads the end of its input.
+        // A shell without a terminal reads end-of-file and exits.
         Nature::Shell => chosen(Program::Command(Command::default(), None)),
         Nature::Pause => chosen(Program::Pause),
         Nature::Server if request.runs_once && !image.is_server() => {
@@ -92,7 +93,7 @@ pub fn choose(image: &Image, request: &cri::StartContainerRequest, read: Read<'_
     }
 }
 
-/// Returns the command line of a container; nothing if its image decides.
+/// Returns the command line of a container, or an empty one if the image's default applies.
 fn line_of(image: &Image, request: &cri::StartContainerRequest) -> Vec<String> {
     let args = &request.args;
     if !request.command.is_empty() {
@@ -127,7 +128,7 @@ fn commanded(line: &[String], image: &Image, request: &cri::StartContainerReques
     Chosen { program, ignored: survey.unsimulated }
 }
 
-/// Whether a command, as [`Chosen::ignored`] has it, runs a server.
+/// Returns whether a command, in the form of [`Selection::ignored`], runs a server.
 #[must_use]
 pub fn is_server(command: &str) -> bool {
     let words: Vec<&str> = command.split(' ').collect();
@@ -140,7 +141,7 @@ pub fn unsimulated(line: &[String], image: &Image, read: Read<'_>) -> Option<Str
     survey(line, &|command| image.describes(command), read).unsimulated
 }
 
-/// The server of an image. It listens where the image says; an image that does not say listens where the pod says.
+/// Returns the server of an image. It listens on the image's port, or otherwise on the ports that the pod declares.
 fn server(image: &Image, request: &cri::StartContainerRequest) -> Server {
     let declared: Vec<u16> = request.ports.iter().filter_map(|port| u16::try_from(*port).ok()).collect();
     let ports = match image.port {
@@ -193,7 +194,7 @@ mod tests {
         assert_eq!((ports(&own).as_slice(), own.ignored.as_deref()), ([8080].as_slice(), Some("node app.js")));
         let both = chosen("luksa/kubia:v1", &["sh", "-c", "echo hi; exec node app.js"], &[], &[]);
         assert_eq!((ports(&both).as_slice(), both.ignored.as_deref()), ([8080].as_slice(), Some("exec node app.js")));
-        assert_eq!(chosen("luksa/kubia:v1", &[], &["--verbose"], &[]).ignored, None, "its own arguments");
+        assert_eq!(chosen("luksa/kubia:v1", &[], &["--verbose"], &[]).ignored, None, "the server accepts its own arguments");
     }
 
     #[test]
@@ -214,7 +215,7 @@ mod tests {
         let wait = ["wait", "--for=condition=complete", "job/a"];
         assert_eq!(once("bitnami/kubectl:1.33", &wait), told("kubectl wait --for=condition=complete job/a", ""));
         assert_eq!(once("postgres:16", &["sh", "-c", "pg_isready"]), told("sh -c pg_isready", ""));
-        assert!(once("nginx:1.27", &[]).0.starts_with("Server"), "a server never ends");
+        assert!(once("nginx:1.27", &[]).0.starts_with("Server"), "a server never exits");
     }
 
     #[test]

@@ -1,16 +1,16 @@
-//! The value of `$((…))` and `((…))`. Whatever a shell would refuse counts as 0.
+//! Evaluates `$((…))` and `((…))`. An expression that a shell would reject evaluates to 0.
 
 use crate::runtime::value::Value;
 use crate::runtime::variables::Variables;
 
-/// How deep parentheses may be nested.
+/// The maximum nesting depth of parentheses.
 const DEEPEST: usize = 16;
 
-/// The operators with two sides. Those in a row bind alike, and less than those in the next one.
+/// The binary operators by precedence level, from lowest to highest.
 const OPERATORS: [&[&str]; 6] =
     [&["||"], &["&&"], &["==", "!="], &["<=", ">=", "<", ">"], &["+", "-"], &["*", "/", "%"]];
 
-/// Returns the value of an expression, and sets the variables that it changes.
+/// Evaluates an expression and applies its assignments.
 pub fn evaluate(text: &str, variables: &mut Variables) -> i64 {
     Expression { rest: text, depth: 0, variables }.assignment()
 }
@@ -86,7 +86,7 @@ impl Expression<'_> {
         self.binary(0)
     }
 
-    /// Reads what the operators of a row and those after it join.
+    /// Reads an expression with operators of precedence `level` or higher.
     fn binary(&mut self, row: usize) -> i64 {
         let Some(operators) = OPERATORS.get(row) else { return self.unary() };
         let next = row.saturating_add(1);
@@ -167,7 +167,7 @@ mod tests {
         ] {
             assert_eq!(evaluate(text, &mut variables), value, "{text}");
         }
-        // Nothing that is typed by mistake takes long or breaks.
+        // Pathological input must neither hang nor overflow the stack.
         evaluate(&"(".repeat(100_000), &mut variables);
         evaluate(&"-".repeat(100_000), &mut variables);
     }

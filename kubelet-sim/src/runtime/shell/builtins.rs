@@ -1,4 +1,4 @@
-//! The commands that a shell runs itself, and those that only take time.
+//! Shell builtins, and commands that only wait.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -11,10 +11,10 @@ use crate::runtime::tools::{contents, duration, system_name};
 use crate::runtime::value::{Basis, Outcome, Value, text};
 use crate::volumes::bundle::plain;
 
-/// A command that a shell runs itself.
+/// A command that the shell runs itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Builtin {
-    /// It changes nothing here.
+    /// A command that has no effect in the simulation.
     Nothing,
     /// `false`
     False,
@@ -52,18 +52,18 @@ pub enum Builtin {
     Sleep,
     /// `tail -f FILE`
     Follow,
-    /// It never ends.
+    /// A command that never exits.
     Forever,
 }
 
 impl Builtin {
-    /// Finds the builtin that a line runs.
+    /// Returns the builtin that a command line runs, if any.
     pub fn of<T: AsRef<str>>(line: &[T]) -> Option<Self> {
         let mut words = line.iter().map(text);
         let (name, argument) = (system_name(words.next()?)?, words.next());
         Some(match name {
             ":" | "true" | "trap" | "umask" | "ulimit" | "alias" | "hash" | "exec" | "sync" => Self::Nothing,
-            // Everything belongs to everybody.
+            // File ownership is not simulated.
             "chown" | "chgrp" => Self::Nothing,
             "false" => Self::False,
             "exit" => Self::Exit,
@@ -93,7 +93,8 @@ impl Builtin {
     }
 }
 
-/// Whether a word is a part of a sum; before a script runs, `$` stands for what is not known yet.
+/// Returns whether a word can be part of an `expr` calculation. Before a script runs, `$` represents a value that is
+/// not known yet.
 fn is_of_sum(word: &str) -> bool {
     const OPERATORS: [&str; 14] = ["+", "-", "*", "/", "%", "=", "!=", "<", "<=", ">", ">=", "(", ")", "$"];
     OPERATORS.contains(&word) || word.parse::<i64>().is_ok()
@@ -161,7 +162,7 @@ impl Shell<'_> {
         Ok(Outcome::of(0))
     }
 
-    /// Prints the value of a sum. As `expr` does, it fails if that is 0.
+    /// Prints the value of an expression. Like `expr`, fails if the value is 0.
     fn calculated(&mut self, arguments: &[Value]) -> Outcome {
         if arguments.iter().any(|word| word.basis == Basis::Assumed) {
             self.streams.output.assume();
@@ -173,8 +174,8 @@ impl Shell<'_> {
         Outcome::of(i32::from(value == 0))
     }
 
-    /// The outcome with which a script or a function is left. What follows from an assumption is assumed too: a script that
-    /// exits because a file is missing would find it in reality.
+    /// Returns the outcome of `exit` or `return`. In a branch that depends on an assumption, the outcome is assumed
+    /// too: a script that exits because a file is missing would find that file in a real container.
     fn left_with(&self, code: Option<i32>) -> Outcome {
         let outcome = code.map_or(self.last, |code| Outcome::of(code & 0xff));
         match self.branch {
@@ -183,7 +184,7 @@ impl Shell<'_> {
         }
     }
 
-    /// Goes to another folder.
+    /// Changes the working directory.
     fn go(&mut self, arguments: &[Value]) -> Outcome {
         let path = arguments.iter().map(text).find(|word| !word.starts_with('-')).unwrap_or("/root");
         let files = self.place.files.seen_from(&self.folder);
@@ -241,13 +242,13 @@ impl Shell<'_> {
         Outcome::of(0)
     }
 
-    /// Runs what was sent to the background.
+    /// Runs the commands that were sent to the background.
     fn wait(&mut self) -> BoxFuture<'_, Flow> {
         async move {
             let mut outcome = Outcome::of(0);
             for item in std::mem::take(&mut self.waiting) {
                 outcome = self.item(&item).await?;
-                // The program of a container that is to run on is its server.
+                // In a long-running container, an unsimulated background command is taken to be the server.
                 if outcome.basis == Basis::Assumed && !self.place.runs_once {
                     return Err(Leave::Serve);
                 }

@@ -1,4 +1,4 @@
-//! Runs a command with its arguments: a function, a builtin of the shell, a tool, another shell.
+//! Dispatches a command to a function, a builtin, a tool or another shell.
 
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
@@ -13,9 +13,9 @@ use crate::runtime::tools::{self, duration, name_of, waits};
 use crate::runtime::value::{Basis, Outcome, Value, text};
 use crate::runtime::variables::matched;
 
-/// How deep functions and shells may call each other.
+/// The maximum call depth of functions and nested shells.
 const DEEPEST: usize = 32;
-/// The exit code of `timeout` for a command that took too long.
+/// The exit code of `timeout` for a command that timed out.
 const TOO_LONG: i32 = 124;
 
 impl Shell<'_> {
@@ -108,7 +108,7 @@ impl Shell<'_> {
         if is_shell(&texts) {
             return Outcome::of(0);
         }
-        // Nothing comes out of a filter into which nothing goes.
+        // A filter with empty input produces no output.
         if self.streams.input.as_deref().is_some_and(is_without_input) {
             return Outcome::of(if texts.starts_with(&["jq", "-e"]) { 4 } else { 0 });
         }
@@ -139,7 +139,7 @@ impl Shell<'_> {
         apart(shell.list(&list).await)
     }
 
-    /// Runs the script in a file. `None` if the line names no such file, or if nobody knows what is in it.
+    /// Runs a script file. Returns `None` if the command does not name a script or its content is unknown.
     async fn script_file(&mut self, words: &[Value]) -> Option<Flow> {
         let (first, script) = (words.first()?, file_of(words)?);
         let is_direct = first.text == script.text;
@@ -149,7 +149,7 @@ impl Shell<'_> {
             Ok(_) if is_direct && mode & 0o111 == 0 => (126, "Permission denied".to_owned()),
             Ok(text) if text.basis == Basis::Simulated => {
                 let ends_on_failure = script.ends_on_failure || first_line(&text.text)? && is_direct;
-                // One that calls itself again and again must not take the whole machine.
+                // Yield, so a script that calls itself repeatedly cannot monopolize the CPU.
                 self.rest().await;
                 if !is_source(&first.text) {
                     return Some(self.script(&Script { text: &text.text, ends_on_failure, ..script }).await);
@@ -176,10 +176,10 @@ impl Shell<'_> {
         }
     }
 
-    /// Looks for a program, as `command -v` does.
+    /// Looks up a program, as `command -v` does.
     pub fn found(&self, program: &Value) -> Outcome {
         let name = program.text.as_str();
-        // Some are known only with an argument.
+        // Some builtins are only recognized with an argument.
         if Builtin::of(&[name, "1"]).is_some() || tools::simulates(&[name]) {
             self.streams.output.print(&format!("/usr/bin/{}\n", name_of(name)));
             return Outcome::of(0);

@@ -1,4 +1,4 @@
-//! Turns the words of a script into texts: variables, `$(…)`, `$((…))`, `{1..9}`.
+//! Word expansion: variables, `$(…)`, `$((…))` and `{1..9}`.
 
 use std::sync::Arc;
 
@@ -13,19 +13,19 @@ use crate::runtime::streams::Sink;
 use crate::runtime::tools::pattern::matches;
 use crate::runtime::value::{Basis, Outcome, Value, text};
 
-/// The longest range of numbers in `{1..9}`.
+/// The maximum length of a range such as `{1..9}`.
 const MOST_NUMBERS: usize = 10_000;
 /// The largest value of `$RANDOM`.
 const LARGEST_RANDOM: u16 = 32_767;
-/// The longest text of which a part is cut off.
+/// The maximum length of a value from which a prefix or suffix pattern is removed.
 const LONGEST_CUT: usize = 256;
 
 impl Shell<'_> {
-    /// Returns the texts that words become. One without quotes may become several, or none. It is an error if the script
-    /// demands a variable that is not set.
+    /// Expands words into fields. An unquoted word may produce any number of fields. Fails if the script requires a
+    /// variable that is not set.
     pub async fn fields(&mut self, words: &[Word]) -> Result<Vec<Value>, Leave> {
         let mut fields = Vec::new();
-        // There, patterns are for texts.
+        // Inside `[[`, patterns match strings instead of file names.
         let is_test = words.first().is_some_and(|word| word.as_text().as_deref() == Some("[["));
         for word in words {
             match word.as_text().as_deref().and_then(numbers) {
@@ -47,7 +47,7 @@ impl Shell<'_> {
             let value = self.piece(&part.piece).await;
             let is_list = matches!(&part.piece, Piece::Variable(variable) if variable.name == "@");
             let is_whole = matches!(part.piece, Piece::Text(_)) || (part.is_quoted && !is_list);
-            // It is not known how many words there would be.
+            // An assumed value is not split, because its number of words is unknown.
             if is_whole || value.basis == Basis::Assumed {
                 field.get_or_insert_default().append(&value);
                 continue;
@@ -68,7 +68,7 @@ impl Shell<'_> {
         fields.extend(field);
     }
 
-    /// Returns the one text that a word becomes.
+    /// Expands a word to a single string, without field splitting.
     pub fn value<'s>(&'s mut self, word: &'s Word) -> BoxFuture<'s, Value> {
         async move {
             let mut whole = Value::default();
@@ -101,7 +101,7 @@ impl Shell<'_> {
             self.substituted = Some(apart(shell.call(&words).await).unwrap_or(Outcome::ASSUMED));
             return trimmed(&written);
         }
-        // A server does not write anything, and is not to end.
+        // A server in a substitution writes nothing and never exits, so its outcome is assumed.
         self.substituted = Some(apart(shell.list(list).await).unwrap_or(Outcome::ASSUMED));
         trimmed(&written)
     }
@@ -140,12 +140,12 @@ impl Shell<'_> {
         }
     }
 
-    /// Returns the name by which the shell speaks of itself.
+    /// Returns the name that the shell uses in its messages (`$0`).
     pub fn name(&self) -> &str {
         self.arguments.first().map_or("sh", text)
     }
 
-    /// Returns the value of a variable, or of one of those like `$?`.
+    /// Returns the value of a variable or of a special parameter such as `$?`.
     fn parameter(&self, name: &str) -> Option<Value> {
         let listed = || self.arguments.iter().skip(1).map(text).collect::<Vec<&str>>().join(" ");
         match name {
@@ -165,7 +165,7 @@ impl Shell<'_> {
     }
 }
 
-/// Returns what was written, without the line breaks at its end.
+/// Returns the captured output without trailing newlines.
 fn trimmed(written: &Mutex<Value>) -> Value {
     let mut value = std::mem::take(&mut *written.lock());
     value.text.truncate(value.text.trim_end_matches('\n').len());
@@ -182,14 +182,14 @@ fn only_file(list: &List) -> Option<&Word> {
     (then.is_empty() && *simple == Simple::default()).then_some(file)
 }
 
-/// Cuts the shortest or the longest beginning or end off that has the form of a pattern.
+/// Removes the shortest or longest prefix or suffix that matches `pattern`.
 fn cut(value: Value, change: Change, pattern: &str) -> Value {
     let text = value.text.as_str();
     if text.len() > LONGEST_CUT {
         return Value { basis: Basis::Assumed, ..value };
     }
     let mut places: Vec<usize> = text.char_indices().map(|(at, _)| at).chain([text.len()]).collect();
-    // The shortest beginning ends at the first place, and the longest end begins there.
+    // In ascending order, the first match is the shortest prefix or the longest suffix.
     if matches!(change, Change::CutMostFront | Change::CutBack) {
         places.reverse();
     }
@@ -204,7 +204,7 @@ fn cut(value: Value, change: Change, pattern: &str) -> Value {
     }
 }
 
-/// Returns the numbers of `{1..9}`.
+/// Expands a range such as `{1..9}`.
 fn numbers(word: &str) -> Option<Vec<Value>> {
     let (first, last) = word.strip_prefix('{')?.strip_suffix('}')?.split_once("..")?;
     let (first, last): (i64, i64) = (first.parse().ok()?, last.parse().ok()?);

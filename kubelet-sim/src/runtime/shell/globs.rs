@@ -1,4 +1,4 @@
-//! Turns a word with `*` into the files that it stands for.
+//! Pathname expansion (globbing).
 
 use super::runner::Shell;
 use super::syntax::Word;
@@ -6,11 +6,11 @@ use crate::runtime::files::{Last, View};
 use crate::runtime::tools::pattern::matches;
 use crate::runtime::value::{Basis, Value};
 
-/// The largest number of files that a word stands for.
+/// The maximum number of paths that one pattern expands to.
 const MOST: usize = 10_000;
 
 impl Shell<'_> {
-    /// Returns the files that each of the texts stands for that a word has become; the text itself, if there are none.
+    /// Expands each field of `word` to the matching paths. A field without matches is kept unchanged.
     pub fn matched(&self, word: &Word, texts: Vec<Value>) -> Vec<Value> {
         let is_open = word.parts.iter().any(|part| !part.is_quoted);
         let has_pattern = |value: &Value| value.basis == Basis::Simulated && is_pattern(&value.text);
@@ -33,7 +33,7 @@ fn is_pattern(text: &str) -> bool {
     text.contains(['*', '?']) || text.split_once('[').is_some_and(|(_, rest)| rest.contains(']'))
 }
 
-/// Returns the files whose paths have the form of a pattern; `None` if there may be others.
+/// Returns the paths that match a pattern, or `None` if unknown files might also match.
 fn found(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
     let root = if pattern.starts_with('/') { "/" } else { "" };
     let mut paths = vec![root.to_owned()];
@@ -49,8 +49,8 @@ fn found(files: View<'_>, pattern: &str) -> Option<Vec<String>> {
             if listing.basis == Basis::Assumed {
                 return None;
             }
-            let is_shown = |found: &&String| matches(name, found) && found.starts_with('.') == name.starts_with('.');
-            next.extend(listing.names.iter().filter(is_shown).map(|found| format!("{start}{found}")));
+            let is_shown = |entry: &&String| matches(name, entry) && entry.starts_with('.') == name.starts_with('.');
+            next.extend(listing.names.iter().filter(is_shown).map(|entry| format!("{start}{entry}")));
         }
         next.truncate(MOST);
         paths = next;

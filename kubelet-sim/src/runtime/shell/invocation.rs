@@ -3,7 +3,7 @@
 use crate::runtime::tools::{name_of, system_name};
 use crate::runtime::value::text;
 
-/// Programs that run the command after them, and how many words of their own they have before it.
+/// The wrapper programs that run the command after them, each with its number of positional arguments.
 const PREFIXES: [(&str, usize); 16] = [
     ("chroot", 1),
     ("command", 0),
@@ -23,21 +23,21 @@ const PREFIXES: [(&str, usize); 16] = [
     ("tini", 0),
 ];
 
-/// Options of these programs that have a value.
+/// The wrapper options that take a value.
 const WITH_VALUE: [&str; 5] = ["-c", "-k", "-n", "-s", "-u"];
 
-/// Options of a shell into which somebody types.
+/// The options of an interactive shell.
 const INTERACTIVE: [&str; 5] = ["-i", "-l", "-il", "-li", "--login"];
 
-/// The text of `sh -c`, and how it runs.
+/// A script and the options that it runs with.
 pub struct Script<'a, T> {
-    /// The text.
+    /// The script text.
     pub text: &'a str,
-    /// Its name and its arguments.
+    /// The script's name and arguments.
     pub arguments: &'a [T],
-    /// Whether it ends with the first command that fails (`-e`).
+    /// Whether the script exits when a command fails (`-e`).
     pub ends_on_failure: bool,
-    /// Whether a pipeline fails with any of its commands (`-o pipefail`).
+    /// Whether a pipeline fails if any of its commands fails (`-o pipefail`).
     pub fails_in_pipes: bool,
 }
 
@@ -52,13 +52,13 @@ pub fn names_shell(word: &str) -> bool {
     ["sh", "bash", "ash", "dash"].contains(&name_of(word))
 }
 
-/// Reads `sh -c "…"`. `None` if a line is something else.
+/// Parses `sh -c "…"`. Returns `None` for any other command line.
 pub fn script_of<T: AsRef<str>>(line: &[T]) -> Option<Script<'_, T>> {
     started(line).filter(|(_, is_command)| *is_command).map(|(script, _)| script)
 }
 
-/// Reads `sh FILE`, `. FILE`, or a file with its folder that is no command of every system. The text of the script is the path
-/// of the file, which is the name of the script, too.
+/// Parses `sh FILE`, `. FILE`, or a path that is not a system command. The `text` of the result is the file's path,
+/// which is also the script's name.
 pub fn file_of<T: AsRef<str>>(line: &[T]) -> Option<Script<'_, T>> {
     if let Some((script, is_command)) = started(line) {
         return Some(script).filter(|_| !is_command);
@@ -70,20 +70,20 @@ pub fn file_of<T: AsRef<str>>(line: &[T]) -> Option<Script<'_, T>> {
     is_file.then_some(Script { text, arguments, ends_on_failure: false, fails_in_pipes: false })
 }
 
-/// Whether a command runs the commands of a file in the same shell.
+/// Returns whether a command sources a file in the current shell.
 pub fn is_source(word: &str) -> bool {
     [".", "source"].contains(&word)
 }
 
-/// Reads the first line of a script: `#!/bin/sh -e`. Returns whether it ends with the first command that fails; `None` if
-/// another program than a shell runs it.
+/// Parses a shebang line such as `#!/bin/sh -e`. Returns whether it sets `-e`, or `None` if the interpreter is not a
+/// shell.
 pub fn first_line(text: &str) -> Option<bool> {
     let Some(rest) = text.strip_prefix("#!") else { return Some(false) };
     let mut words = rest.lines().next().unwrap_or_default().split_whitespace();
     words.any(names_shell).then(|| words.any(|flags| flags.starts_with('-') && flags.contains('e')))
 }
 
-/// Reads the start of a shell that runs a script, and whether that is in the line itself.
+/// Parses a shell invocation. Returns the script, and whether it is given inline with `-c`.
 fn started<T: AsRef<str>>(line: &[T]) -> Option<(Script<'_, T>, bool)> {
     let (first, rest) = line.split_first()?;
     let mut words = rest.iter().map(text).enumerate().peekable();
@@ -105,25 +105,25 @@ fn started<T: AsRef<str>>(line: &[T]) -> Option<(Script<'_, T>, bool)> {
     Some((Script { text, arguments, ends_on_failure, fails_in_pipes }, is_command))
 }
 
-/// Returns the command that a line runs in the end, without what stands before it.
+/// Strips one wrapper program from a command line. Returns `None` if there is none.
 pub fn inner<T: AsRef<str>>(line: &[T]) -> Option<&[T]> {
     let (first, rest) = line.split_first()?;
     let name = name_of(first.as_ref());
     let (_, own) = PREFIXES.iter().find(|(prefix, _)| *prefix == name)?;
-    // `command -v` only looks for a program.
+    // `command -v` only looks up a program.
     let looks = name == "command" && rest.first().is_some_and(|word| word.as_ref().starts_with('-'));
     let rest = after_options(rest).get(*own..)?;
     let settings = rest.iter().take_while(|word| name == "env" && word.as_ref().contains('=')).count();
     rest.get(settings..).filter(|rest| !rest.is_empty() && !looks)
 }
 
-/// Returns the time and the command of `timeout 60 …`.
+/// Parses `timeout 60 …` into the duration and the command.
 pub fn timed<T: AsRef<str>>(line: &[T]) -> Option<(&str, &[T])> {
     let (first, rest) = line.split_first()?;
     if name_of(first.as_ref()) != "timeout" {
         return None;
     }
-    // An older form has the time as an option.
+    // An older form passes the duration as an option.
     let rest = match rest.split_first() {
         Some((option, rest)) if option.as_ref() == "-t" => rest,
         _ => after_options(rest),

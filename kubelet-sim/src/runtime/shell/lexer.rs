@@ -1,15 +1,16 @@
-//! Reads the words of a script: quotes, variables, substitutions, here-documents.
+//! The lexer for shell words: quotes, variables, substitutions and here-documents.
 
 use super::syntax::{Change, Part, Piece, Variable, Word};
 use crate::runtime::variables::{MATCHED, matched};
 
-/// How deep commands and words may be nested. A shell has no such bound, and people need a tenth of it.
+/// The maximum nesting depth of commands and words. A real shell has no limit, but real scripts need about a tenth of
+/// this.
 const DEEPEST: usize = 48;
 
-/// Characters that may mean something.
+/// The characters that may have a special meaning.
 const SPECIAL: &[u8] = b" \t\r\n;&|()<>'\"\\$`}";
 
-/// The surroundings of a word, which decide where it ends.
+/// The context of a word, which determines where it ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Within {
     /// A command.
@@ -26,33 +27,33 @@ pub enum Within {
     Document,
 }
 
-/// A text and a position in it.
+/// A script and the current position in it.
 pub struct Lexer<'a> {
     text: &'a str,
     at: usize,
     depth: usize,
-    /// The beginning of the next line, after the here-documents of this one.
+    /// The start of the next line, after the here-documents of the current line.
     next_line: Option<usize>,
 }
 
 impl<'a> Lexer<'a> {
-    /// Begins to read a text.
+    /// Creates a lexer at the start of `text`.
     pub const fn new(text: &'a str) -> Self {
         Self { text, at: 0, depth: 0, next_line: None }
     }
 
-    /// Goes a level deeper. `None` if that is too deep.
+    /// Enters a nesting level. Returns `None` if the depth limit is exceeded.
     pub fn enter(&mut self) -> Option<()> {
         self.depth = self.depth.saturating_add(1);
         (self.depth <= DEEPEST).then_some(())
     }
 
-    /// Comes back from a level.
+    /// Leaves a nesting level.
     pub const fn leave(&mut self) {
         self.depth = self.depth.saturating_sub(1);
     }
 
-    /// The position, for [`Self::between`].
+    /// Returns the current position, for use with [`Self::between`].
     pub const fn position(&self) -> usize {
         self.at
     }
@@ -74,17 +75,17 @@ impl<'a> Lexer<'a> {
         self.at = self.at.saturating_add(count);
     }
 
-    /// Whether everything is read.
+    /// Returns whether all input has been consumed.
     pub fn is_at_end(&self) -> bool {
         self.rest().is_empty()
     }
 
-    /// Whether this follows.
+    /// Returns whether the remaining input starts with `text`.
     pub fn looks_at(&self, text: &str) -> bool {
         self.rest().starts_with(text.as_bytes())
     }
 
-    /// Reads this, if it follows.
+    /// Consumes `text` if the remaining input starts with it.
     pub fn take(&mut self, text: &str) -> bool {
         let follows = self.looks_at(text);
         if follows {
@@ -93,22 +94,23 @@ impl<'a> Lexer<'a> {
         follows
     }
 
-    /// Reads this. `None` if something else follows.
+    /// Consumes `text`, or returns `None` if something else follows.
     pub fn expect(&mut self, text: &str) -> Option<()> {
         self.take(text).then_some(())
     }
 
-    /// Whether this word follows, and not only its beginning.
+    /// Returns whether `word` follows as a complete word.
     pub fn is_at_word(&self, word: &str) -> bool {
         self.looks_at(word) && self.rest().get(word.len()).is_none_or(|next| b" \t\r\n;&|()<>".contains(next))
     }
 
-    /// Reads this word, if it follows.
+    /// Consumes `word` if it follows as a complete word.
     pub fn take_word(&mut self, word: &str) -> bool {
         self.is_at_word(word) && self.take(word)
     }
 
-    /// Reads up to a text, and the text. `None` if it does not follow.
+    /// Consumes the input up to and including `end`, and returns the part before `end`. Returns `None` if `end` is not
+    /// found.
     pub fn until(&mut self, end: &str) -> Option<&'a str> {
         let (before, _) = self.text.get(self.at..)?.split_once(end)?;
         self.skip(before.len().saturating_add(end.len()));
@@ -134,13 +136,13 @@ impl<'a> Lexer<'a> {
     pub fn skip_lines(&mut self) {
         self.skip_blanks();
         while self.take("\n") {
-            // A quoted text may have led beyond it.
+            // A quoted string may already have advanced past that position.
             self.at = self.next_line.take().unwrap_or(0).max(self.at);
             self.skip_blanks();
         }
     }
 
-    /// Skips what stands between commands.
+    /// Skips the separators between commands.
     pub fn skip_separators(&mut self) {
         self.skip_lines();
         while !self.looks_at(";;") && self.take(";") {
@@ -148,7 +150,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Whether no further word belongs to the command.
+    /// Returns whether the current command has no more words.
     pub fn ends_command(&self) -> bool {
         self.peek().is_none_or(|next| b"\n;&|()".contains(&next))
     }
@@ -175,7 +177,7 @@ impl<'a> Lexer<'a> {
         None
     }
 
-    /// Reads the number of a stream, if a redirection follows it.
+    /// Reads a file descriptor number, if a redirection operator follows it.
     pub fn descriptor(&mut self) -> Option<u32> {
         let length = self.rest().iter().take_while(|byte| byte.is_ascii_digit()).count();
         let number = self.between(self.at, self.at.saturating_add(length)).parse().ok()?;
@@ -184,13 +186,13 @@ impl<'a> Lexer<'a> {
         leads.then_some(number)
     }
 
-    /// All arguments of the script.
+    /// Returns the word `$@`.
     pub fn arguments(&self) -> Word {
         let variable = Variable { name: "@".to_owned(), is_length: false, change: None };
         Word { parts: vec![Part { piece: Piece::Variable(variable), is_quoted: false }] }
     }
 
-    /// Reads the here-document that ends with a line. If that is quoted, the document stands for itself.
+    /// Reads a here-document up to the delimiter `end`. If the delimiter is quoted, the document is literal.
     pub fn document(&mut self, end: &Word) -> Option<Word> {
         let text = self.lines_before(&end.as_text()?)?;
         if end.parts.iter().any(|part| part.is_quoted) {
@@ -199,7 +201,7 @@ impl<'a> Lexer<'a> {
         Lexer { depth: self.depth, ..Lexer::new(&text) }.word(Within::Document)
     }
 
-    /// Reads the lines before one, from the next line on.
+    /// Reads from the next line up to the delimiter line.
     fn lines_before(&mut self, end: &str) -> Option<String> {
         let line_end = || self.rest().iter().position(|byte| *byte == b'\n').map(|length| length.saturating_add(1));
         let start = match self.next_line {
@@ -218,7 +220,7 @@ impl<'a> Lexer<'a> {
         Some(text)
     }
 
-    /// Reads a word. `None` if it does not end, or if there is none.
+    /// Reads a word. Returns `None` if there is none or it is unterminated.
     pub fn word(&mut self, within: Within) -> Option<Word> {
         self.enter()?;
         let (mut word, mut open) = (Word::default(), 0_usize);
@@ -232,7 +234,7 @@ impl<'a> Lexer<'a> {
             self.part(within, &mut word)?;
         }
         self.leave();
-        // Nothing at all is a value, but no word.
+        // The empty string is a valid value but not a valid word.
         let may_be_empty = !matches!(within, Within::Command | Within::Test) || self.follows_equals(start);
         (may_be_empty || self.at > start).then_some(word)
     }
@@ -241,7 +243,7 @@ impl<'a> Lexer<'a> {
         self.text.as_bytes().get(..at).is_some_and(|before| before.ends_with(b"="))
     }
 
-    /// Whether a word ends here. Reads what closes it. `None` if the text ends before the word.
+    /// Returns whether the word ends here, and consumes its closing delimiter. Returns `None` if the input ends first.
     fn ends_word(&mut self, within: Within, open: usize) -> Option<bool> {
         let Some(next) = self.peek() else {
             return matches!(within, Within::Command | Within::Test | Within::Document).then_some(true);
@@ -309,7 +311,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// Reads what follows a `$`. The inner value is `None` if it stands for itself.
+    /// Reads the expansion after a `$`. The inner value is `None` if the `$` is literal.
     fn dollar(&mut self) -> Option<Option<Piece>> {
         if self.take("((") {
             return Some(Some(Piece::Arithmetic(self.word(Within::Arithmetic)?)));
@@ -326,7 +328,7 @@ impl<'a> Lexer<'a> {
         Some(self.parameter().map(named))
     }
 
-    /// Reads the name of a variable, of an argument, or one of those like `$?`.
+    /// Reads the name of a variable, a positional parameter, or a special parameter such as `$?`.
     fn parameter(&mut self) -> Option<String> {
         let is_short = self.peek().is_some_and(|next| next.is_ascii_digit() || b"@*#?!$-".contains(&next));
         if !is_short {
@@ -342,7 +344,7 @@ impl<'a> Lexer<'a> {
         let mut name = self.parameter()?;
         if self.take("[") {
             let place = self.until("]")?;
-            // Any other list is one text with blanks here.
+            // All other arrays are simulated as one space-separated string.
             if name == MATCHED {
                 name = matched(place);
             }
@@ -370,7 +372,7 @@ impl<'a> Lexer<'a> {
     }
 }
 
-/// Returns a command as somebody would say it: without quotes, and with single blanks.
+/// Normalizes a command for display and matching, by removing quotes and collapsing white space.
 pub fn plain(text: &str) -> String {
     let (mut plain, mut quote) = (String::new(), None);
     let mut chars = text.chars();

@@ -1,8 +1,8 @@
-//! A shell: it runs the scripts that people give to their containers, with the commands of `tools`.
+//! A simulated shell that runs container scripts, using the commands in `tools`.
 //!
-//! `parser` reads a script, `runner` runs it, and `survey` says beforehand what of it is not simulated. Such a command does
-//! nothing. Its result is assumed to be the one that the script hopes for: it succeeds, it has written a file, a text is
-//! equal.
+//! `parser` parses a script, `runner` runs it, and `survey` determines in advance which parts are not simulated. An
+//! unsimulated command does nothing, and its result is assumed to be the one that the script expects: the command
+//! succeeds, a file has been written, or a comparison is true.
 
 mod arithmetic;
 mod builtins;

@@ -1,6 +1,6 @@
-//! Reads a script: lists, pipelines and compound commands. `lexer` reads its words.
+//! The parser for lists, pipelines and compound commands. `lexer` reads the words.
 //!
-//! Each character is read once, and nesting is bounded: a script of any size or depth takes a time that is linear in it.
+//! Each character is read once and nesting is bounded, so parsing takes linear time for any script.
 
 use std::sync::Arc;
 
@@ -8,13 +8,13 @@ use super::lexer::{Lexer, Within, plain};
 use super::syntax::{Channel, Command, Item, Joint, List, Pipeline, Redirect, Simple, Target, Until, What, Word};
 use crate::runtime::files::How;
 
-/// Words that only go on with a command or end it.
+/// The reserved words that can only continue or end a compound command.
 const RESERVED: [&str; 9] = ["then", "elif", "else", "fi", "do", "done", "esac", "in", "}"];
 
-/// The operators of redirections, longer ones first.
+/// The redirection operators, longest first.
 const REDIRECTS: [&str; 12] = ["<<<", "<<-", "<<", "<>", "<&", "<", "&>>", "&>", ">>", ">&", ">|", ">"];
 
-/// Reads a script. `None` if a shell could not read it either, or if it is nested too deeply.
+/// Parses a script. Returns `None` on a syntax error or if the script is nested too deeply.
 pub fn parse(text: &str) -> Option<List> {
     let mut lexer = Lexer::new(text);
     let list = lexer.list(&[])?;
@@ -22,7 +22,7 @@ pub fn parse(text: &str) -> Option<List> {
 }
 
 impl Lexer<'_> {
-    /// Reads commands up to one of these words, or up to a closing parenthesis.
+    /// Reads commands up to one of the words in `ends`, or up to a closing parenthesis.
     pub fn list(&mut self, ends: &[&str]) -> Option<List> {
         self.enter()?;
         let mut list = List::default();
@@ -95,7 +95,7 @@ impl Lexer<'_> {
         Some(Command { what, redirects })
     }
 
-    /// Reads a command with commands in it, if there is one.
+    /// Reads a compound command, if there is one.
     fn compound(&mut self) -> Option<Option<What>> {
         let what = if self.take("((") {
             What::Arithmetic(self.word(Within::Arithmetic)?)
@@ -125,7 +125,7 @@ impl Lexer<'_> {
         Some(Some(what))
     }
 
-    /// Reads commands up to a word, and the word.
+    /// Reads commands up to and including the word `end`.
     fn list_before(&mut self, end: &str) -> Option<List> {
         let list = self.list(&[end])?;
         self.take_word(end).then_some(list)
@@ -173,10 +173,10 @@ impl Lexer<'_> {
         Some(What::For { name, items, body: self.list_before("done")? })
     }
 
-    /// Reads `for ((i = 0; i < 9; i++)); do …; done`, and returns the loop with a condition that it stands for.
+    /// Reads `for ((i = 0; i < 9; i++)); do …; done` and returns the equivalent `while` loop.
     fn counted_by_numbers(&mut self) -> Option<What> {
         let head = self.until("))")?;
-        // Without a condition, it goes on for ever.
+        // An empty condition is always true.
         let step = |text: &str| only(What::Arithmetic(Word::literal(if text.trim().is_empty() { "1" } else { text })));
         let mut parts = head.split(';').map(step);
         let (first, condition, next) = (parts.next()?, parts.next()?, parts.next()?);
@@ -265,7 +265,7 @@ impl Lexer<'_> {
         (!is_empty).then_some(Command { what: What::Simple(simple), redirects })
     }
 
-    /// Reads the values of `name=(…)` as one text.
+    /// Reads the values of `name=(…)` as one string.
     fn array(&mut self) -> Option<Word> {
         let mut all = Word::default();
         loop {

@@ -1,4 +1,4 @@
-//! Leads the streams of a command elsewhere: to files, to other streams, to a text.
+//! Redirects the streams of a command to files, other streams or here-documents.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::runtime::tools::ports;
 use crate::runtime::value::{Basis, Outcome, Value};
 
 impl Shell<'_> {
-    /// Leads streams elsewhere. Returns the outcome if that fails.
+    /// Applies redirections. Returns the outcome of the command if one fails.
     pub async fn redirect(&mut self, redirects: &[Redirect]) -> Option<Outcome> {
         for Redirect { channel, target } in redirects {
             let sink = match target {
@@ -48,14 +48,14 @@ impl Shell<'_> {
         None
     }
 
-    /// Opens a file for a stream. Returns where that writes, unless it reads.
+    /// Opens the file of a redirection. Returns the sink for an output stream, or `None` for input.
     async fn file(&mut self, file: &Value, channel: Channel, how: How) -> Result<Option<Sink>, Outcome> {
         if let Some(address) = file.text.strip_prefix("/dev/tcp/") {
             let outcome = ports::open(&self.called(&[]), file, address).boxed().await;
             return if outcome.succeeded() { Ok(Some(Sink::Nothing)) } else { Err(outcome) };
         }
         match channel {
-            // Nothing reads or writes it.
+            // Other descriptors are never read or written.
             Channel::Other => return Ok(Some(Sink::Nothing)),
             Channel::Input => {
                 self.streams.input = Some(Arc::new(self.input_of(file)?));
@@ -70,7 +70,7 @@ impl Shell<'_> {
             _ => {}
         }
         if file.basis == Basis::Assumed {
-            // It may be any file.
+            // The path is unknown, so any file may be written.
             self.place.files.open_up();
             return Ok(Some(Sink::Nothing));
         }
@@ -92,14 +92,14 @@ impl Shell<'_> {
         }
     }
 
-    /// Says that a file cannot be opened. A shell has words of its own for one that is missing.
+    /// Reports that a file cannot be opened. `missing` is the shell's own message for a missing file.
     fn refused(&self, verb: &str, path: &str, problem: Problem, missing: &str) -> Outcome {
         let words = if problem == Problem::Refused(Errno::NOENT) { missing.to_owned() } else { problem.words() };
         self.streams.errors.print(&format!("{}: can't {verb} {path}: {words}\n", self.name()));
         Outcome::of(1)
     }
 
-    /// Returns the outcome of a command, which fails if its output did not fit into its file.
+    /// Turns the outcome of a command into a failure if its output did not fit into its file.
     pub fn written(&self, outcome: Outcome) -> Outcome {
         match &self.streams.output {
             Sink::File(file) if file.has_failed() => {

@@ -19,40 +19,41 @@ use crate::runtime::tools::pattern::matches;
 use crate::runtime::value::{Basis, Outcome, Value};
 use crate::runtime::variables::Variables;
 
-/// Loops that turn more often rest after each turn, lest they take the whole machine. So do scripts that call files.
+/// After this many iterations, a loop sleeps on each iteration so it cannot monopolize the CPU. Running a script file
+/// also counts as an iteration.
 const FREE_TURNS: u64 = 1_000;
 const REST: Duration = Duration::from_millis(10);
-/// The largest number of commands in the background. Further ones never run.
+/// The maximum number of background commands. Further ones never run.
 const MOST_WAITING: usize = 16;
 
-/// The end of a command line.
+/// The result of running a command line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
-    /// It ended.
+    /// The command exited.
     Exited(Outcome),
-    /// It goes on as a server.
+    /// The command continues as a server.
     Serves,
 }
 
-/// Why the commands that follow do not run.
+/// The reason why the following commands are skipped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Leave {
-    /// The script ends.
+    /// The script exits.
     Exit(Outcome),
-    /// The function ends.
+    /// The function returns.
     Return(Outcome),
-    /// So many loops end.
+    /// `break` out of this many loops.
     Break(usize),
-    /// So many loops less one end, and the next one goes on.
+    /// `continue` with the nth enclosing loop.
     Continue(usize),
     /// The script has become a server.
     Serve,
 }
 
-/// The outcome of commands after which others may run.
+/// The outcome of a command, or the reason to skip the following commands.
 pub type Flow = Result<Outcome, Leave>;
 
-/// Runs a command line, which writes to these streams.
+/// Runs a command line with the given streams.
 pub async fn run(words: &[String], place: &Surroundings, streams: Streams) -> Ending {
     let words: Vec<Value> = words.iter().map(Value::of).collect();
     match Shell::new(place, streams).call(&words).await {
@@ -62,27 +63,27 @@ pub async fn run(words: &[String], place: &Surroundings, streams: Streams) -> En
     }
 }
 
-/// A shell into which somebody types.
+/// An interactive shell session.
 pub struct Session<'a> {
     shell: Shell<'a>,
 }
 
 impl<'a> Session<'a> {
-    /// Begins in a container.
+    /// Starts a session in a container.
     pub fn new(place: &'a Surroundings) -> Self {
         let nowhere = Streams { input: None, typed: None, output: Sink::Nothing, errors: Sink::Nothing };
         Self { shell: Shell::new(place, nowhere) }
     }
 
-    /// The container.
+    /// Returns the container's environment.
     pub const fn place(&self) -> &'a Surroundings {
         self.shell.place
     }
 
-    /// Runs a line. Returns its exit code; as an error if the line ends the shell.
+    /// Runs a line and returns its exit code, as `Err` if the line exits the shell.
     pub async fn line(&mut self, text: &str, streams: Streams) -> Result<i32, i32> {
         let Some(list) = parse(text) else { return Ok(2) };
-        // The line before may have been interrupted.
+        // Reset the state, because the previous line may have been interrupted.
         (self.shell.streams, self.shell.depth, self.shell.is_broken) = (streams, 0, false);
         match self.shell.list(&list).await {
             Ok(outcome) => Ok(outcome.code),
@@ -92,34 +93,34 @@ impl<'a> Session<'a> {
     }
 }
 
-/// A shell. A clone is a shell of its own, as in `(…)`.
+/// The state of a shell. A clone is a subshell, as in `(…)`.
 #[derive(Clone)]
 pub struct Shell<'a> {
     pub place: &'a Surroundings,
     pub streams: Streams,
     pub variables: Variables,
-    /// The folder that it is in; empty for the one that its container begins in.
+    /// The working directory, or empty for the container's default.
     pub folder: String,
-    /// Its name and its arguments.
+    /// The shell's name and positional parameters.
     pub arguments: Arc<[Value]>,
     pub functions: Arc<BTreeMap<String, Arc<List>>>,
-    /// Whether it ends with the first command that fails.
+    /// Whether the shell exits when a command fails (`set -e`).
     pub ends_on_failure: bool,
-    /// Whether a pipeline fails with any of its commands.
+    /// Whether a pipeline fails if any of its commands fails (`set -o pipefail`).
     pub fails_in_pipes: bool,
     /// The outcome of the last command.
     pub last: Outcome,
     /// The outcome of the last `$(…)`.
     pub substituted: Option<Outcome>,
-    /// Whether it has to end because a variable is missing.
+    /// Whether the shell must exit because a required variable is not set.
     pub is_broken: bool,
-    /// The basis of the branch that runs now.
+    /// Whether the current branch was chosen by a simulated or an assumed condition.
     pub branch: Basis,
-    /// Commands that were sent to the background. They run when somebody waits for them.
+    /// The background commands. They only run when the script waits for them.
     pub waiting: Vec<Item>,
-    /// Whether a failure is the answer to a question.
+    /// Whether a condition is being evaluated, in which case `set -e` does not apply.
     pub is_asking: bool,
-    /// How deep functions and shells are nested.
+    /// The nesting depth of functions and shells.
     pub depth: usize,
     turns: Arc<AtomicU64>,
 }
@@ -192,7 +193,7 @@ impl<'a> Shell<'a> {
         Ok(Outcome { code, ..outcome })
     }
 
-    /// Runs commands one after the other, each with what the one before wrote.
+    /// Runs a pipeline sequentially, passing each command's complete output to the next.
     async fn piped(&mut self, commands: &[Command]) -> Flow {
         let (mut input, mut failed, mut outcome) = (self.streams.input.clone(), None, Outcome::of(0));
         for (index, command) in commands.iter().enumerate() {
@@ -219,7 +220,7 @@ impl<'a> Shell<'a> {
             Some(failed) => Ok(failed),
             None => self.what(&command.what).await.map(|outcome| self.written(outcome)),
         };
-        // `exec >file` is for the rest of the script.
+        // `exec >file` applies to the rest of the script.
         let stays = matches!(&command.what, What::Simple(Simple { words, .. }) if words == &[exec()]);
         if !stays {
             self.streams = before;
@@ -227,8 +228,8 @@ impl<'a> Shell<'a> {
         outcome
     }
 
-    async fn what(&mut self, what: &What) -> Flow {
-        match what {
+    async fn what(&mut self, kind: &What) -> Flow {
+       match kind {
             What::Simple(simple) => self.simple(simple).await,
             What::Group(list) => self.list(list).await,
             What::Subshell(list) => apart(self.clone().list(list).await),
@@ -257,7 +258,7 @@ impl<'a> Shell<'a> {
             self.variables.set(name, value);
         }
         if words.is_empty() {
-            // Its outcome is that of the last `$(…)` in it.
+            // The outcome of an assignment is that of its last `$(…)`.
             return Ok(self.substituted.take().unwrap_or(Outcome::of(0)));
         }
         let outcome = self.call(&words).await;
@@ -267,7 +268,7 @@ impl<'a> Shell<'a> {
         outcome
     }
 
-    /// Runs commands whose outcome decides something.
+    /// Runs the condition of an `if` or a loop.
     async fn condition(&mut self, list: &List) -> Flow {
         let before = std::mem::replace(&mut self.is_asking, true);
         let outcome = self.list(list).await;
@@ -329,7 +330,7 @@ impl<'a> Shell<'a> {
         }
     }
 
-    /// Lets others run after something that may happen again and again.
+    /// Yields to other tasks after one iteration of a potentially endless loop.
     pub async fn rest(&mut self) {
         if self.turns.fetch_add(1, Ordering::Relaxed) < FREE_TURNS {
             tokio::task::yield_now().await;
@@ -351,7 +352,7 @@ impl<'a> Shell<'a> {
         Ok(Outcome::of(0))
     }
 
-    /// Does what the image says of a command, if it says anything.
+    /// Applies the image's predefined result for a command, if there is one.
     pub fn described(&self, command: &str) -> Option<Outcome> {
         let (code, text) = self.place.described(command)?;
         self.streams.output.print(text);
@@ -361,7 +362,7 @@ impl<'a> Shell<'a> {
         Some(Outcome::of(code))
     }
 
-    /// A call of a tool.
+    /// Builds the context for calling a tool.
     pub fn called<'s>(&'s self, words: &'s [Value]) -> Call<'s> {
         Call { words, place: self.place, variables: &self.variables, streams: &self.streams, folder: &self.folder }
     }
@@ -373,7 +374,7 @@ fn exec() -> Word {
     word
 }
 
-/// The outcome of a shell of its own, which ends alone.
+/// Converts the result of a subshell, whose `exit` or `break` does not affect its parent.
 pub fn apart(flow: Flow) -> Flow {
     match flow {
         Err(Leave::Exit(outcome) | Leave::Return(outcome)) => Ok(outcome),
@@ -390,7 +391,8 @@ mod tests {
     use crate::catalogue::Catalogue;
     use crate::runtime::log::Log;
 
-    /// Runs a script. Returns its end, how many tenths of a second it took, and what it wrote; nothing after a day.
+    /// Runs a script. Returns its exit code, its basis, its duration in tenths of a second, and its output, or `None`
+    /// if it still runs after a day.
     async fn ran(text: &str) -> Option<(i32, Basis, u128, String)> {
         let place = Surroundings::alone(Catalogue::load(None).unwrap().find("busybox").unwrap());
         let (log, start) = (Arc::new(Log::new()), Instant::now());
@@ -463,7 +465,7 @@ mod tests {
             assert_eq!(ran(text).await, Some(expected), "{text}");
         }
         for text in ["sleep infinity", "tail -f /dev/null", "while :; do echo a; sleep 60; done", "sleep inf & wait"] {
-            assert_eq!(ran(text).await, None, "{text} goes on for ever");
+            assert_eq!(ran(text).await, None, "{text} runs forever");
         }
     }
 
@@ -554,7 +556,7 @@ mod tests {
             let (code, _, tenths, lines) = ran(text).await.unwrap();
             assert_eq!((code, tenths, lines.as_str()), (0, 0, written), "{text}");
         }
-        // The end of a script that follows from an assumption is one, too.
+        // An exit that depends on an assumption is assumed too.
         for text in ["npm start", "pgrep x && exit 1", "echo a | kubectl apply -f -", "node app.js & wait"] {
             let (code, basis, ..) = ran(text).await.unwrap();
             assert_eq!((code, basis), (0, Basis::Assumed), "{text}");
@@ -594,8 +596,8 @@ mod tests {
         let lines = "wait-for-it.sh: waiting 3 seconds for db:1|\
                      wait-for-it.sh: timeout occurred after waiting 3 seconds for db:1|a";
         assert_eq!((waited.0, waited.2, waited.3.as_str()), (0, 30, lines));
-        assert_eq!(ran("until nc -z db 5432; do sleep 1; done").await, None, "it waits");
-        // Nothing is asked outside of the cluster.
+        assert_eq!(ran("until nc -z db 5432; do sleep 1; done").await, None, "the script keeps waiting");
+        // No request is sent outside the cluster.
         assert_eq!(ran("until curl -sf https://elsewhere; do sleep 1; done").await.unwrap().2, 0);
     }
 }

@@ -1,4 +1,4 @@
-//! The facts about a command before it runs: which of its parts are not simulated, and whether it listens to signals.
+//! Static analysis of a command before it runs: which parts are not simulated, and whether it handles signals.
 
 use std::collections::BTreeSet;
 
@@ -8,22 +8,22 @@ use super::parser::parse;
 use super::syntax::{List, Part, Piece, Pipeline, Target, What, Word};
 use crate::runtime::tools::{self, name_of, waits};
 
-/// How deep shells may be nested in shells.
+/// The maximum nesting depth of shells.
 const DEEPEST: usize = 8;
 
-/// The facts about a command.
+/// The result of analyzing a command.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Survey {
-    /// Its first part that is not simulated.
+    /// The first part that is not simulated.
     pub unsimulated: Option<String>,
-    /// Whether a part of it is known only when it runs: `exec "$@"`.
+    /// Whether a command name is only known at run time, as in `exec "$@"`.
     pub is_open: bool,
-    /// Whether a script ends when it is told to, which a shell does only with a `trap`.
+    /// Whether the script has a `trap`. Without one, a shell running as PID 1 ignores SIGTERM.
     pub traps: bool,
 }
 
-/// Looks at a command line. `is_described` says whether its image describes a command, and `read` returns the text of a file
-/// if somebody knows it.
+/// Analyzes a command line. `is_described` returns whether the image has a predefined result for a command, and `read`
+/// returns the content of a file if it is known.
 pub fn survey(line: &[String], is_described: &dyn Fn(&str) -> bool, read: &dyn Fn(&str) -> Option<String>) -> Survey {
     let (found, functions, files) = (Survey::default(), BTreeSet::new(), BTreeSet::new());
     let mut surveyor = Surveyor { found, functions, files, is_described, read, depth: 0 };
@@ -36,7 +36,7 @@ pub fn survey(line: &[String], is_described: &dyn Fn(&str) -> bool, read: &dyn F
 struct Surveyor<'a> {
     found: Survey,
     functions: BTreeSet<String>,
-    /// The files that it has read. They may name each other.
+    /// The script files already visited, because they may refer to each other.
     files: BTreeSet<String>,
     is_described: &'a dyn Fn(&str) -> bool,
     read: &'a dyn Fn(&str) -> Option<String>,
@@ -70,7 +70,7 @@ impl Surveyor<'_> {
         }
     }
 
-    /// Looks at the script in a file. Returns whether there is one.
+    /// Analyzes the script file that a command runs. Returns whether there is one.
     fn file(&mut self, words: &[String]) -> bool {
         let Some(script) = file_of(words) else { return false };
         if self.files.contains(script.text) {

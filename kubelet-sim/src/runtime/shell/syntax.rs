@@ -1,4 +1,4 @@
-//! The parts of a script.
+//! The syntax tree of a script.
 
 use std::sync::Arc;
 
@@ -11,34 +11,34 @@ pub struct List {
     pub items: Vec<Item>,
 }
 
-/// Pipelines, each of which runs depending on the one before.
+/// An AND-OR list: pipelines joined by `&&` and `||`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Item {
     /// The first pipeline.
     pub first: Pipeline,
-    /// The others.
+    /// The remaining pipelines, each with the operator before it.
     pub then: Vec<(Joint, Pipeline)>,
-    /// Whether the script goes on meanwhile.
+    /// Whether the list runs in the background (`&`).
     pub in_background: bool,
 }
 
-/// When a pipeline runs.
+/// The operator between two pipelines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Joint {
-    /// If the one before succeeded.
+    /// `&&`: run if the previous pipeline succeeded.
     And,
-    /// If the one before failed.
+    /// `||`: run if the previous pipeline failed.
     Or,
 }
 
-/// Commands, each of which reads what the one before writes.
+/// Commands joined by `|`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pipeline {
-    /// Whether it fails if its last command succeeds.
+    /// Whether the pipeline is negated with `!`.
     pub is_negated: bool,
     /// The commands.
     pub commands: Vec<Command>,
-    /// The whole of it without quotes; empty if it is more than simple commands.
+    /// The normalized source text, or empty if the pipeline contains a compound command.
     pub text: String,
 }
 
@@ -47,11 +47,10 @@ pub struct Pipeline {
 pub struct Command {
     /// The command.
     pub what: What,
-    /// Its redirections.
     pub redirects: Vec<Redirect>,
 }
 
-/// A command.
+/// The kind of a command.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum What {
     /// A program with its arguments.
@@ -69,7 +68,7 @@ pub enum What {
     },
     /// `while …; do …; done`, `until …; do …; done`
     Loop {
-        /// The outcome that ends it.
+        /// The outcome of the condition that ends the loop.
         until: Until,
         /// The condition.
         condition: List,
@@ -80,7 +79,7 @@ pub enum What {
     For {
         /// The variable.
         name: String,
-        /// Its values.
+        /// The values to iterate over.
         items: Vec<Word>,
         /// The commands that are repeated.
         body: List,
@@ -101,7 +100,7 @@ pub enum What {
 /// A program with its arguments.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Simple {
-    /// Variables that are set for it; without a program, for the script.
+    /// The variable assignments. They apply to the program, or to the shell if there is no program.
     pub assignments: Vec<(String, Word)>,
     /// The program and its arguments.
     pub words: Vec<Word>,
@@ -110,48 +109,48 @@ pub struct Simple {
 /// The outcome of a condition that ends a loop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Until {
-    /// A condition that succeeds.
+    /// The loop ends when the condition succeeds (`until`).
     Success,
-    /// A condition that fails.
+    /// The loop ends when the condition fails (`while`).
     Failure,
 }
 
-/// A stream of a command that leads elsewhere.
+/// A redirection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Redirect {
-    /// The stream.
+    /// The stream that is redirected.
     pub channel: Channel,
-    /// Its target.
+    /// The destination or source.
     pub target: Target,
 }
 
 /// A stream of a command.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Channel {
-    /// Its input.
+    /// Standard input.
     Input,
-    /// Its output.
+    /// Standard output.
     Output,
-    /// Its messages.
+    /// Standard error.
     Errors,
-    /// Its output and its messages.
+    /// Standard output and standard error.
     Both,
-    /// One that has no meaning of its own.
+    /// Any other file descriptor.
     Other,
 }
 
-/// The target of a stream.
+/// The target of a redirection.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Target {
-    /// To a file, and what becomes of its content if it is written.
+    /// A file, and how it is opened for writing.
     File(Word, How),
-    /// To a text of the script.
+    /// A here-document or here-string.
     Text(Word),
-    /// To another stream.
+    /// Another stream.
     Channel(Channel),
 }
 
-/// A word, of which each part becomes a text.
+/// A word, which consists of parts that each expand to a string.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Word {
     /// The parts.
@@ -161,16 +160,16 @@ pub struct Word {
 /// A part of a word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Part {
-    /// The part.
+    /// The content of the part.
     pub piece: Piece,
-    /// Whether blanks in it belong to the word.
+    /// Whether the part is quoted, which prevents field splitting.
     pub is_quoted: bool,
 }
 
-/// The meaning of a part of a word.
+/// The content of a word part.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Piece {
-    /// Itself.
+    /// Literal text.
     Text(String),
     /// `$name`, `${name}`
     Variable(Variable),
@@ -183,44 +182,43 @@ pub enum Piece {
 /// A variable in a word.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Variable {
-    /// Its name.
     pub name: String,
-    /// Whether its length is meant: `${#name}`.
+    /// Whether the expansion is the length, as in `${#name}`.
     pub is_length: bool,
-    /// The change of its value: `${name:-default}`.
+    /// The modifier and its operand, as in `${name:-default}`.
     pub change: Option<(Change, Word)>,
 }
 
-/// The change of a variable's value.
+/// A parameter expansion modifier.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Change {
-    /// Another one, if it has none.
+    /// `:-`: use the operand if the variable is empty.
     Default,
-    /// Another one, which it keeps, if it has none.
+    /// `:=`: assign and use the operand if the variable is empty.
     Assign,
-    /// Another one, if it has one.
+    /// `:+`: use the operand if the variable is not empty.
     Replace,
-    /// An error, if it has none.
+    /// `:?`: fail if the variable is empty.
     Demand,
-    /// It loses the shortest beginning of a form.
+    /// `#`: remove the shortest matching prefix.
     CutFront,
-    /// It loses the longest beginning of a form.
+    /// `##`: remove the longest matching prefix.
     CutMostFront,
-    /// It loses the shortest end of a form.
+    /// `%`: remove the shortest matching suffix.
     CutBack,
-    /// It loses the longest end of a form.
+    /// `%%`: remove the longest matching suffix.
     CutMostBack,
-    /// Something that is not simulated.
+    /// A modifier that is not simulated.
     Other,
 }
 
 impl Word {
-    /// A word that stands for itself.
+    /// Creates a literal word.
     pub fn literal(text: &str) -> Self {
         Self { parts: vec![Part { piece: Piece::Text(text.to_owned()), is_quoted: true }] }
     }
 
-    /// Adds a text.
+    /// Appends literal text.
     pub fn push(&mut self, text: &str, is_quoted: bool) {
         match self.parts.last_mut() {
             Some(Part { piece: Piece::Text(before), is_quoted: same }) if *same == is_quoted => before.push_str(text),
@@ -228,7 +226,7 @@ impl Word {
         }
     }
 
-    /// Returns the word if it stands for itself.
+    /// Returns the text of the word if it contains no expansions.
     pub fn as_text(&self) -> Option<String> {
         let texts = self.parts.iter().map(|part| match &part.piece {
             Piece::Text(text) => Some(text.as_str()),

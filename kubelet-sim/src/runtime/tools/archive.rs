@@ -1,11 +1,11 @@
-//! The format of `tar`. Pure: an archive is a row of blocks, and what it says of its own length is not believed.
+//! The tar format. An archive is a sequence of blocks, and its length fields are not trusted. Performs no I/O.
 
 /// The length of a block.
 const BLOCK: usize = 512;
-/// The longest name that fits into a header.
+/// The maximum length of a name that fits into a header.
 const LONGEST: usize = 100;
 
-/// The places of the fields in a header.
+/// The byte ranges of the header fields.
 const NAME: (usize, usize) = (0, 100);
 const MODE: (usize, usize) = (100, 108);
 const SIZE: (usize, usize) = (124, 136);
@@ -16,31 +16,31 @@ const TARGET: (usize, usize) = (157, 257);
 const MAGIC: (usize, usize) = (257, 265);
 const PREFIX: (usize, usize) = (345, 500);
 
-/// A file, a folder or a link in an archive.
+/// A file, directory or link in an archive.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Entry {
-    /// Its path.
+    /// The path.
     pub name: String,
-    /// Its nature.
+    /// The type and content.
     pub kind: Kind,
-    /// Its permissions.
+    /// The permission bits.
     pub mode: u32,
-    /// When it was changed last, in seconds since 1970.
+    /// The modification time, in seconds since the Unix epoch.
     pub changed_at: i64,
 }
 
-/// The nature of an entry in an archive.
+/// The type of an archive entry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Kind {
     /// A file with its content.
     File(Vec<u8>),
-    /// A folder.
+    /// A directory.
     Folder,
-    /// A link to a path.
+    /// A symbolic link, with its target.
     Link(String),
 }
 
-/// Returns an archive with these entries.
+/// Builds an archive from `entries`.
 pub fn write(entries: &[Entry]) -> Vec<u8> {
     let mut archive = Vec::new();
     for Entry { name, kind, mode, changed_at } in entries {
@@ -50,7 +50,7 @@ pub fn write(entries: &[Entry]) -> Vec<u8> {
             Kind::Link(target) => (b'2', &[][..], target.as_str()),
         };
         for (letter, text) in [(b'L', name.as_str()), (b'K', target)] {
-            // A name that does not fit into the header stands before it.
+            // A name that does not fit into the header goes into a preceding GNU long name entry.
             if text.len() > LONGEST {
                 let text = [text.as_bytes(), b"\0"].concat();
                 block(&mut archive, "././@LongLink", "", letter, &text, 0, 0);
@@ -90,7 +90,7 @@ fn sum_of(header: &[u8]) -> u32 {
     header.iter().fold(0, |sum: u32, byte| sum.saturating_add(u32::from(*byte)))
 }
 
-/// Reads an archive. The error says what is wrong with it.
+/// Parses an archive. The error is the message that `tar` prints.
 pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
     let (mut entries, mut rest) = (Vec::new(), archive);
     let (mut long_name, mut long_target) = (None, None);
@@ -127,7 +127,7 @@ pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
             0 | b'0' | b'7' => Kind::File(data.to_vec()),
             b'5' => Kind::Folder,
             b'2' => Kind::Link(long_target.take().unwrap_or_else(|| text(field(header, TARGET)))),
-            // Devices and the like.
+            // Skip devices and other special files.
             _ => continue,
         };
         let short = || {
@@ -141,7 +141,7 @@ pub fn read(archive: &[u8]) -> Result<Vec<Entry>, &'static str> {
             changed_at: number(header, TIME).and_then(|time| i64::try_from(time).ok()).unwrap_or(0),
         });
     }
-    // Some leave the last blocks out.
+    // Some writers omit the end-of-archive blocks.
     if rest.is_empty() { Ok(entries) } else { Err("short read") }
 }
 
@@ -149,7 +149,7 @@ fn field(header: &[u8], (start, end): (usize, usize)) -> &[u8] {
     header.get(start..end).unwrap_or_default()
 }
 
-/// Returns a text up to its first zero.
+/// Reads a NUL-terminated string.
 fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes.split(|byte| *byte == 0).next().unwrap_or_default()).into_owned()
 }
@@ -178,7 +178,7 @@ mod tests {
         ];
         let archive = write(&entries);
         assert_eq!((read(&archive).as_deref(), archive.len() % BLOCK), (Ok(&entries[..]), 0));
-        // Whatever is cut off or changed, reading it ends.
+        // Parsing terminates for any truncated or corrupted archive.
         for end in (0..archive.len()).step_by(7) {
             drop(read(&archive[..end]));
         }

@@ -13,18 +13,18 @@ use crate::runtime::value::{Basis, Outcome, Value, bytes_of, text};
 /// The names of these commands.
 pub const NAMES: &[&str] = &["cat", "head", "hexdump", "sha256sum", "tail", "wc"];
 
-/// The options with a value.
+/// The options that take a value.
 const VALUED: &str = "c n bytes lines";
-/// The time between two looks at a file that grows.
+/// The poll interval of `tail -f`.
 const PAUSE_MILLIS: u64 = 1_000;
-/// The number of lines that `head` and `tail` print.
+/// The default number of lines for `head` and `tail`.
 const LINES: usize = 10;
 
-/// A text that a command reads, and the file that it is from; nothing for its input.
+/// A file name and its content. The name is empty for standard input.
 type Input<'a> = (&'a str, Value);
 
 impl Call<'_> {
-    /// Reads the files that a command names, or its input if it names none. Says which cannot be read.
+    /// Reads the given files, or standard input if there are none. Reports the files that cannot be read.
     pub(super) fn inputs<'a>(&self, files: &[&'a str]) -> (Vec<Input<'a>>, Outcome) {
         if files.is_empty() {
             let input = self.streams.input.as_deref().cloned().unwrap_or_default();
@@ -52,7 +52,7 @@ impl Call<'_> {
     }
 }
 
-/// Runs one of them.
+/// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), if call.name() == "wc" { "" } else { VALUED });
     let (inputs, mut outcome) = call.inputs(&options.others);
@@ -91,21 +91,21 @@ pub fn run(call: &Call<'_>) -> Outcome {
     outcome
 }
 
-/// The end of a text that is printed.
+/// The end of the input to print.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum End {
     First,
     Last,
 }
 
-/// Returns the first or the last lines or bytes of a text.
+/// Returns the first or last lines or bytes of the input.
 fn part(call: &Call<'_>, options: &Options<'_>, whole: &str, end: End) -> String {
-    // An older form has the number as an option.
+    // An older form passes the count as an option.
     let old = call.arguments().iter().find_map(|word| word.text.strip_prefix('-')?.parse().ok());
     let by_bytes = options.get(&["c", "bytes"]);
     let number = by_bytes.or_else(|| options.get(&["n", "lines"]));
     let count = number.map_or(old, |number| number.trim_start_matches(['+', '-']).parse().ok()).unwrap_or(LINES);
-    // `tail -n +3` begins with the third line.
+    // `tail -n +3` starts at the third line.
     let is_from = end == End::Last && number.is_some_and(|number| number.starts_with('+'));
     let range = |length: usize| match end {
         End::First => 0..count.min(length),
@@ -120,7 +120,7 @@ fn part(call: &Call<'_>, options: &Options<'_>, whole: &str, end: End) -> String
     lines.get(range(lines.len())).unwrap_or_default().concat()
 }
 
-/// Returns bytes as `hexdump -C` prints them, 16 in a line, without the letters beside them.
+/// Formats bytes like `hexdump -C`, 16 per line, without the ASCII column.
 fn hexadecimal(bytes: &[u8]) -> String {
     let lines = bytes.chunks(16).enumerate().map(|(index, line)| {
         let numbers = line.iter().map(|byte| format!(" {byte:02x}")).collect::<String>();
@@ -146,13 +146,13 @@ fn shown(options: &Options<'_>, counts: [usize; 3], file: &str) -> String {
     format!("{numbers}{}{file}\n", if file.is_empty() { "" } else { " " })
 }
 
-/// Whether a line is `tail` for a file that grows.
+/// Returns whether a `tail` command line follows its file.
 pub fn follows<T: AsRef<str>>(line: &[T]) -> bool {
     let mut flags = line.iter().skip(1).map(text).filter(|word| word.starts_with('-'));
     flags.any(|word| word.to_ascii_lowercase().contains('f'))
 }
 
-/// Prints the end of a file, and what is added to it, for ever.
+/// Prints the end of each file, then prints appended data forever.
 pub async fn follow(call: &Call<'_>) -> Infallible {
     let options = Options::read(call.arguments(), VALUED);
     let mut printed: Vec<Option<usize>> = vec![None; options.others.len()];
@@ -161,7 +161,7 @@ pub async fn follow(call: &Call<'_>) -> Infallible {
             let Ok(value) = call.read(file) else { continue };
             let new = match *printed {
                 None => part(call, &options, &value.text, End::Last),
-                // It was written anew.
+                // The file was truncated.
                 Some(before) if before > value.text.len() => value.text.clone(),
                 Some(before) => value.text.get(before..).unwrap_or_default().to_owned(),
             };

@@ -1,5 +1,5 @@
-//! Clients of databases and queues: `pg_isready`, `redis-cli ping`, `mysqladmin ping` and the like. A database counts as ready
-//! as soon as something listens at its port.
+//! Database and queue clients, such as `pg_isready`, `redis-cli ping` and `mysqladmin ping`. A database counts as ready
+//! as soon as its port accepts connections.
 
 use super::Call;
 use super::options::Options;
@@ -7,14 +7,14 @@ use super::target::Target;
 use crate::runtime::network::Connection;
 use crate::runtime::value::Outcome;
 
-/// A client.
+/// The description of a client command.
 struct Client {
     names: &'static [&'static str],
-    /// Its options with a value.
+    /// The options that take a value.
     valued: &'static str,
-    /// The options and the variables that name its server.
+    /// The options and environment variables that specify the host.
     host: &'static [&'static str],
-    /// Those that name the port.
+    /// The options and environment variables that specify the port.
     port: &'static [&'static str],
     usual_port: u16,
     kind: Kind,
@@ -90,12 +90,12 @@ const CLIENTS: [Client; 7] = [
     },
 ];
 
-/// Whether a command is such a client.
+/// Returns whether a command is a database client.
 pub fn knows(name: &str) -> bool {
     CLIENTS.iter().any(|client| client.names.contains(&name))
 }
 
-/// Runs one of them.
+/// Runs a database client.
 pub async fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let Some(client) = CLIENTS.iter().find(|client| client.names.contains(&name)) else { return call.assume() };
@@ -106,7 +106,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
         options.get(names).map(str::to_owned).or_else(variable)
     };
     let port = setting(client.port).and_then(|port| port.parse().ok()).unwrap_or(client.usual_port);
-    // Some take the whole address in one word.
+    // Some clients take the whole address as a URL.
     let address = options.others.iter().find(|word| word.contains("://")).map(|word| (*word).to_owned());
     let target = Target::read(&address.or_else(|| setting(client.host)).unwrap_or_default(), port);
     let connection = call.connect(&target, options.get(&["t", "timeout", "connect-timeout"])).await;
@@ -124,7 +124,7 @@ impl Client {
             Kind::PgIsready => call.print(&format!("{target} - accepting connections\n")),
             Kind::Redis if options.others.iter().any(|word| word.eq_ignore_ascii_case("ping")) => call.print("PONG\n"),
             Kind::MysqlAdmin if options.others.contains(&"ping") => call.print("mysqld is alive\n"),
-            // The database is known to answer, and its content is not known.
+            // The database is reachable, but its content is unknown.
             _ => call.streams.output.assume(),
         }
         Outcome::of(0)

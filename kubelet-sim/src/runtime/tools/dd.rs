@@ -1,4 +1,4 @@
-//! `dd`, which copies a file, or as many bytes of it as it is told to.
+//! `dd`, which copies all or part of a file.
 
 use super::Call;
 use crate::runtime::files::{How, Problem};
@@ -7,18 +7,18 @@ use crate::runtime::value::{Basis, Outcome, Value, bytes_of};
 /// The name of this command.
 pub const NAME: &str = "dd";
 
-/// The size of a block, if it is not told.
+/// The default block size.
 const BLOCK: usize = 512;
-/// More zeros than there is space for.
+/// The maximum number of bytes read from `/dev/zero`. It exceeds the file system quota.
 const MOST_ZEROS: usize = 17 << 20;
 
-/// Whether it is simulated with these arguments: it always begins at the start of both files.
+/// Returns whether `dd` is simulated with these arguments. Only copies from and to the start of a file are simulated.
 pub fn simulates(arguments: &[&str]) -> bool {
     let is_other = |word: &&str| ["seek=", "skip=", "oflag="].iter().any(|name| word.starts_with(name));
     !arguments.iter().any(|word| is_other(word) || word.contains("notrunc"))
 }
 
-/// Runs it.
+/// Runs `dd`.
 pub fn run(call: &Call<'_>) -> Outcome {
     let option = |name: &str| call.arguments().iter().find_map(|word| word.text.strip_prefix(name)?.strip_prefix('='));
     let number = |name: &str| option(name).map(|text| size(text).ok_or_else(|| format!("dd: invalid number '{text}'")));
@@ -51,7 +51,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     call.fail(0, &if is_silent { String::new() } else { format!("{records} records in\n{records} records out") })
 }
 
-/// Writes into a file, or to the output if there is none. The error says why that fails.
+/// Writes to a file, or to standard output if `path` is `None`. The error is the message to print.
 fn write(call: &Call<'_>, path: Option<&str>, value: &Value) -> Result<(), String> {
     let Some(path) = path else {
         call.print(&value.text);

@@ -1,6 +1,6 @@
-//! Durations as `sleep` and others take them.
+//! Durations in the format of `sleep` and similar commands.
 
-/// Reads a duration in thousandths of a second: `5`, `0.5`, `2m`, `300ms`.
+/// Parses a duration such as `5`, `0.5`, `2m` or `300ms` into milliseconds.
 pub fn millis(text: &str) -> Option<u64> {
     if let Some(number) = text.strip_suffix("ms") {
         return number.parse().ok();

@@ -1,4 +1,4 @@
-//! `awk` and `cut`, where they only pick fields of each line.
+//! `awk` and `cut`, limited to selecting fields from each line.
 
 use super::Call;
 use super::options::Options;
@@ -7,15 +7,15 @@ use crate::runtime::value::{Basis, Outcome, text};
 /// The names of these commands.
 pub const NAMES: &[&str] = &["awk", "cut"];
 
-/// The options with a value.
+/// The options that take a value.
 const VALUED: &str = "F d f";
 
-/// The fields that are picked.
+/// A field selection.
 #[derive(Debug, PartialEq, Eq)]
 struct Picked<'a> {
-    /// The letter between fields; `None` for any blanks.
+    /// The field separator, or `None` for any white space.
     separator: Option<char>,
-    /// Counted from 1; 0 is the whole line, and `usize::MAX` the last field.
+    /// The one-based field numbers. 0 is the whole line, and `usize::MAX` is the last field.
     fields: Vec<usize>,
     files: Vec<&'a str>,
 }
@@ -47,7 +47,7 @@ fn picked<'a, T: AsRef<str>>(name: &str, arguments: &'a [T]) -> Option<Picked<'a
     Some(Picked { separator, fields: fields?, files: files.to_vec() })
 }
 
-/// Runs one of them.
+/// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
     let arguments: Vec<&str> = call.arguments().iter().map(text).collect();
     let Some(picked) = picked(call.name(), &arguments) else { return call.assume() };
@@ -62,7 +62,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
 }
 
 impl Picked<'_> {
-    /// Returns the fields of a line. `cut` joins them as they were, and leaves a line without its letter as it is.
+    /// Returns the selected fields of a line. `cut` joins them with the separator, and prints a line without a
+    /// separator unchanged.
     fn of(&self, line: &str, is_cut: bool) -> String {
         let fields: Vec<&str> = match self.separator {
             Some(letter) if is_cut && !line.contains(letter) => return line.to_owned(),

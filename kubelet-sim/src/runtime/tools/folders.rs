@@ -1,4 +1,4 @@
-//! Commands about folders: `ls`, `pwd`, `mkdir`, `rmdir`.
+//! Directory commands: `ls`, `pwd`, `mkdir` and `rmdir`.
 
 use jiff::Timestamp;
 
@@ -10,10 +10,10 @@ use crate::runtime::value::{Basis, Outcome};
 /// The names of these commands.
 pub const NAMES: &[&str] = &["ls", "mkdir", "pwd", "rmdir"];
 
-/// The folder that `ls` lists without arguments.
+/// The directory that `ls` lists without arguments.
 const HERE: &[&str] = &["."];
 
-/// The bits of a mode, and the letters that stand for them.
+/// The permission bits and their letters.
 const RIGHTS: [(u32, char); 9] = [
     (0o400, 'r'),
     (0o200, 'w'),
@@ -26,7 +26,7 @@ const RIGHTS: [(u32, char); 9] = [
     (0o001, 'x'),
 ];
 
-/// Runs one of them.
+/// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), "m mode");
     match call.name() {
@@ -43,13 +43,13 @@ pub fn run(call: &Call<'_>) -> Outcome {
 }
 
 impl Call<'_> {
-    /// Does something with each file. Says why it cannot be done, and goes on.
+    /// Applies `act` to each path. Reports each failure and continues.
     pub(super) fn each(&self, paths: &[&str], act: impl Fn(&str) -> Result<(), (Problem, String)>) -> Outcome {
         let mut outcome = Outcome::of(0);
         for path in paths {
             match act(path) {
                 Ok(()) => {}
-                // It is done to a file of the image, as far as anybody knows.
+                // The path may be a file of the image, so assume success.
                 Err((Problem::Unknown, _)) => outcome.basis = Basis::Assumed,
                 Err((_, message)) => outcome = self.fail(1, &message),
             }
@@ -87,7 +87,7 @@ fn ls(call: &Call<'_>, options: &Options<'_>) -> Outcome {
         }
     }
     let has_titles = paths.len() > 1 || options.has(&["R"]);
-    // The next one last.
+    // Use the list as a stack.
     folders.reverse();
     let mut is_first = paths.len() == folders.len();
     while let Some(folder) = folders.pop() {
@@ -107,7 +107,7 @@ fn ls(call: &Call<'_>, options: &Options<'_>) -> Outcome {
     outcome
 }
 
-/// Prints what is in a folder. Returns the folders in it.
+/// Prints the entries of a directory, and returns its subdirectories.
 fn list(call: &Call<'_>, options: &Options<'_>, folder: &str, listing: &Listing) -> Vec<String> {
     let is_shown = |name: &&str| options.has(&["a", "A"]) || !name.starts_with('.');
     let dots = [".", ".."].into_iter().filter(|_| options.has(&["a"]));
@@ -117,7 +117,7 @@ fn list(call: &Call<'_>, options: &Options<'_>, folder: &str, listing: &Listing)
         return Vec::new();
     }
     let info = |name: &str| call.files().info(&format!("{folder}/{name}"), Last::Kept).ok();
-    // Files that have gone meanwhile are left out.
+    // Skip files that have been removed in the meantime.
     let infos: Vec<(&str, Info)> = names.into_iter().filter_map(|name| Some((name, info(name)?))).collect();
     if options.has(&["l"]) {
         let blocks = infos.iter().map(|(_, info)| info.bytes.div_ceil(4_096)).fold(0, u64::saturating_add);
@@ -130,7 +130,7 @@ fn list(call: &Call<'_>, options: &Options<'_>, folder: &str, listing: &Listing)
     infos.iter().filter(is_inner).map(|(name, _)| format!("{folder}/{name}")).collect()
 }
 
-/// Returns the line of a file.
+/// Formats one line of `ls` output.
 fn line(options: &Options<'_>, name: &str, info: &Info) -> String {
     if !options.has(&["l"]) {
         return format!("{name}\n");
@@ -140,13 +140,13 @@ fn line(options: &Options<'_>, name: &str, info: &Info) -> String {
     format!("{}    1 root     root     {:>9} {time} {name}{target}\n", rights(info), info.bytes)
 }
 
-/// Returns the mode as `-rw-r--r--`.
+/// Formats a mode, such as `-rw-r--r--`.
 pub fn rights(info: &Info) -> String {
     let kind = match info.nature {
         Nature::File => '-',
         Nature::Folder => 'd',
         Nature::Link => 'l',
     };
-    let rights = RIGHTS.iter().map(|(bit, letter)| if info.mode & bit == 0 { '-' } else { *letter });
-    std::iter::once(kind).chain(rights).collect()
+    let permissions = RIGHTS.iter().map(|(bit, letter)| if info.mode & bit == 0 { '-' } else { *letter });
+    std::iter::once(kind).chain(permissions).collect()
 }

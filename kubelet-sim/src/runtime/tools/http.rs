@@ -20,45 +20,45 @@ use crate::runtime::value::Outcome;
 /// The names of these commands.
 pub const NAMES: &[&str] = &["curl", "wget"];
 
-/// The length of the longest answer.
+/// The maximum size of a response body.
 const LONGEST: usize = 1 << 18;
 
-/// The options of `curl` that have a value.
+/// The `curl` options that take a value.
 const OF_CURL: &str = "A b c C d D e E F H K m o P Q r T u U w x X Y y z cacert capath cert connect-timeout cookie data \
                        data-binary data-raw data-urlencode form header key max-time output proxy request resolve retry \
                        retry-delay retry-max-time unix-socket url user user-agent write-out";
-/// Those of `wget`.
+/// The `wget` options that take a value.
 const OF_WGET: &str = "a i o O P t T U w Y header output-document output-file password post-data timeout tries user \
                        user-agent wait waitretry";
 
-/// An answer to a request.
+/// An HTTP response.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Answer {
-    /// Its status.
+    /// The status code.
     pub status: u16,
     reason: &'static str,
-    /// Its body.
+    /// The body.
     pub body: String,
 }
 
-/// The end of a request.
+/// The result of a request.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Fetched {
-    /// An answer.
+    /// A response was received.
     Answer(Answer),
-    /// The connection ended before there was one.
+    /// The connection closed before a response arrived.
     Broken,
-    /// Nothing listens there.
+    /// The connection was refused.
     Refused(SocketAddr),
-    /// It took too long.
+    /// The request timed out.
     TimedOut,
     /// Nothing in the cluster has this name.
     Unknown,
-    /// It is outside the cluster, or speaks something else.
+    /// The host is outside the cluster, or the protocol is not simulated.
     Outside,
 }
 
-/// Sends a request, for so many seconds at most.
+/// Sends a request, with an optional timeout in seconds.
 pub async fn fetch(call: &Call<'_>, method: &str, url: &str, seconds: Option<&str>) -> Fetched {
     let target = Target::read(url, 80);
     let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
@@ -74,7 +74,7 @@ pub async fn fetch(call: &Call<'_>, method: &str, url: &str, seconds: Option<&st
         let request = Request::builder().method(method).uri(path).header("host", target.to_string());
         match exchanged(stream, request.header("user-agent", call.name())).await {
             Some(answer) => Fetched::Answer(answer),
-            // The apiservers encrypt, which the simulated images do not: it counts that they are there.
+            // API servers use TLS, which is not simulated here, so a successful connection counts as success.
             None if url.starts_with("https") => Fetched::Outside,
             None => Fetched::Broken,
         }
@@ -83,7 +83,7 @@ pub async fn fetch(call: &Call<'_>, method: &str, url: &str, seconds: Option<&st
     tokio::time::timeout(call.place.lasts(limit), exchange).await.unwrap_or(Fetched::TimedOut)
 }
 
-/// Sends a request over a connection, which ends with the answer.
+/// Sends a request over a connection, and closes the connection after the response.
 pub async fn exchanged<S: AsyncRead + AsyncWrite + Unpin>(stream: S, request: request::Builder) -> Option<Answer> {
     let (mut sender, connection) = hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.ok()?;
     let request = request.header("connection", "close").body(Empty::<Bytes>::new()).ok()?;
@@ -94,7 +94,7 @@ pub async fn exchanged<S: AsyncRead + AsyncWrite + Unpin>(stream: S, request: re
         let body = String::from_utf8_lossy(&body).into_owned();
         Some(Answer { status: status.as_u16(), reason: status.canonical_reason().unwrap_or_default(), body })
     };
-    // The connection has to be driven until the answer is complete.
+    // The connection must be driven until the response is complete.
     let driven = async {
         drop(connection.await);
         std::future::pending::<()>().await;
@@ -105,7 +105,7 @@ pub async fn exchanged<S: AsyncRead + AsyncWrite + Unpin>(stream: S, request: re
     }
 }
 
-/// Runs one of them.
+/// Runs `curl` or `wget`.
 pub async fn run(call: &Call<'_>) -> Outcome {
     if call.name() == "wget" { wget(call).await } else { curl(call).await }
 }
@@ -145,7 +145,7 @@ async fn curl(call: &Call<'_>) -> Outcome {
     curled(call, &options, url, &fetched)
 }
 
-/// Prints what `curl` prints of an answer.
+/// Prints the result of a request as `curl` does.
 fn curled(call: &Call<'_>, options: &Options<'_>, url: &str, fetched: &Fetched) -> Outcome {
     let Target { host, port } = Target::read(url, 80);
     let mut status = 0;
@@ -189,7 +189,7 @@ fn curled(call: &Call<'_>, options: &Options<'_>, url: &str, fetched: &Fetched) 
     call.fail(code, &if code == 0 || is_silent { String::new() } else { format!("curl: ({code}) {message}") })
 }
 
-/// Writes an answer into a file; `None` is one that nobody knows. The error says why that fails.
+/// Writes a response body to a file. `None` means that the body is unknown. The error is the message to print.
 fn save(call: &Call<'_>, file: &str, body: Option<&str>) -> Result<(), String> {
     if file == "/dev/null" {
         return Ok(());
@@ -202,7 +202,7 @@ fn save(call: &Call<'_>, file: &str, body: Option<&str>) -> Result<(), String> {
     if written.has_failed() { Err("No space left on device".to_owned()) } else { Ok(()) }
 }
 
-/// Runs `wget` as busybox has it.
+/// Runs the busybox version of `wget`.
 async fn wget(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), OF_WGET);
     let Some(url) = options.others.first() else { return call.fail(1, "wget: missing URL") };

@@ -1,5 +1,5 @@
-//! `kubectl wait --for=condition=…`, with which init containers wait for a Job, and the image `k8s-wait-for`, which does the
-//! same. They ask an apiserver with the token of their pod, so that they see what its service account may see.
+//! `kubectl wait --for=condition=…` and the `k8s-wait-for` image, which init containers use to wait for a Job. Both
+//! query an API server with the pod's token, so they only see what its service account may see.
 
 use std::time::Duration;
 
@@ -17,17 +17,17 @@ use super::{Call, name_of};
 use crate::runtime::network::Connection;
 use crate::runtime::value::{Basis, Outcome};
 
-/// Where a pod finds its token, its namespace, and the CA of the apiservers.
+/// The directory with the pod's token, its namespace and the cluster CA.
 const ACCOUNT: &str = "/var/run/secrets/kubernetes.io/serviceaccount";
-/// The service of the apiservers.
+/// The Service of the API servers.
 const SERVER: (&str, u16) = ("kubernetes.default.svc", 443);
-/// The time between two looks, in the cluster's time.
+/// The poll interval, in cluster time.
 const PAUSE_MILLIS: u64 = 1_000;
-/// How long an apiserver may take to answer.
+/// The timeout of a request to an API server.
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Options with a value.
+/// The options that take a value.
 const VALUED: &str = "n l f for namespace timeout selector filename context kubeconfig request-timeout";
-/// Options that mean several objects.
+/// The options that select several objects.
 const SEVERAL: &[&str] = &["l", "selector", "f", "filename", "all", "A", "all-namespaces"];
 
 /// A condition of an object that a command waits for.
@@ -38,13 +38,13 @@ pub struct Wait<'a> {
     condition: &'a str,
     /// The status that the condition must have.
     status: &'a str,
-    /// The namespace of the object, if it is not that of the pod.
+    /// The namespace of the object, if it differs from the pod's.
     namespace: Option<&'a str>,
-    /// How long; `None` for ever.
+    /// The timeout, or `None` to wait forever.
     limit: Option<&'a str>,
 }
 
-/// Reads a command line. `None` if it is another one, or waits for something else than a condition of one object.
+/// Parses a command line. Returns `None` unless it waits for a condition of a single object.
 pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_>> {
     let (first, rest) = line.split_first()?;
     let options = Options::read(rest, VALUED);
@@ -105,7 +105,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
     let Some(wait) = wait else { return call.assume() };
     let file = |name: &str| call.read(&format!("{ACCOUNT}/{name}")).ok().map(|file| file.text);
     let (Some(token), Some(ca)) = (file("token"), file("ca.crt")) else {
-        // Without an account, kubectl looks for an apiserver beside itself.
+        // Without a service account, kubectl falls back to localhost.
         let message =
             "The connection to the server localhost:8080 was refused - did you specify the right host or port?";
         return call.fail(1, message);
@@ -121,7 +121,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
                 Some(answer) if [401, 403, 404].contains(&answer.status) => {
                     return call.fail(1, &refusal(&answer.body));
                 }
-                // An apiserver that is gone or busy may be there again.
+                // Retry, because an unavailable or busy API server may recover.
                 _ => tokio::time::sleep(call.place.lasts(PAUSE_MILLIS)).await,
             }
         }
@@ -139,7 +139,7 @@ async fn ask(call: &Call<'_>, path: &str, token: &str, ca: &str) -> Option<Answe
     exchanged(stream, request.header("authorization", format!("Bearer {}", token.trim()))).await
 }
 
-/// Returns what kubectl says of a refusal.
+/// Formats an error status as kubectl does.
 fn refusal(status: &str) -> String {
     let status: Json = serde_json::from_str(status).unwrap_or_default();
     let text = |field: &str| status.get(field).and_then(Json::as_str).unwrap_or_default();

@@ -1,4 +1,4 @@
-//! Commands that look a name up: `nslookup`, `getent hosts`, `host`, `dig`, `ping`.
+//! Commands that resolve names: `nslookup`, `getent hosts`, `host`, `dig` and `ping`.
 
 use super::Call;
 use super::options::Options;
@@ -8,7 +8,7 @@ use crate::runtime::value::Outcome;
 /// The names of these commands.
 pub const NAMES: &[&str] = &["dig", "getent", "host", "nslookup", "ping"];
 
-/// Runs one of them.
+/// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let options = Options::read(call.arguments(), "c i s t w W");
@@ -24,7 +24,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     }
     let own_name = call.variables.get("HOSTNAME").unwrap_or_default().text;
     let found = match own_name == **host && call.place.network.pod().whole_name.is_empty() {
-        // Kubernetes: it stands in the hosts file of the pod, whatever the pod is called.
+        // As in Kubernetes, the host name is in the pod's hosts file, regardless of the pod's name.
         true => Lookup::Found(own_name, vec![call.place.network.pod().address]),
         false => call.place.network.look_up(host),
     };
@@ -48,7 +48,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
                     "host" => call.print(&format!("{whole} has address {address}\n")),
                     "getent" => call.print(&format!("{address:<15} {whole}\n")),
                     "dig" => call.print(&format!("{address}\n")),
-                    // The address of a service answers, in clusters where it does, only if something is behind it.
+                    // In clusters where a Service IP responds to ping, it only does so if it has endpoints.
                     _ => {
                         let answers = call.place.network.has_endpoints(*address).unwrap_or(true);
                         let (received, lost) = if answers { (1, 0) } else { (0, 100) };
@@ -63,14 +63,14 @@ pub fn run(call: &Call<'_>) -> Outcome {
     }
 }
 
-/// Answers a question that is not for the addresses of a name: for the name of an address, or for a port of a service.
+/// Handles reverse (PTR) and SRV queries. Returns `None` for an address query.
 fn record(call: &Call<'_>, host: &str) -> Option<Outcome> {
     if let Some(reversed) = host.strip_suffix(".in-addr.arpa") {
         let address = reversed.split('.').rev().collect::<Vec<_>>().join(".");
         call.print(&call.place.network.name_of(&address).map_or_else(String::new, |name| format!("{name}.\n")));
         return Some(Outcome::of(0));
     }
-    // `_http._tcp.web`. The names of ports are not known here.
+    // An SRV name such as `_http._tcp.web`. Port names are not known here.
     let service: Vec<&str> = host.split('.').skip_while(|label| label.starts_with('_')).collect();
     let is_there = || !matches!(call.place.network.look_up(&service.join(".")), Lookup::Missing);
     host.starts_with('_').then(|| if is_there() { call.assume() } else { Outcome::of(0) })

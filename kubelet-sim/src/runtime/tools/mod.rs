@@ -1,5 +1,4 @@
-//! The commands that are simulated: those that print or compare texts, those that work with files, and those that ask the
-//! network.
+//! The simulated commands: text, file and network tools.
 
 mod archive;
 pub mod contents;
@@ -36,10 +35,10 @@ use super::variables::Variables;
 use target::Target;
 pub use test::searched;
 
-/// How long a connection is tried (Linux: after the last of six repetitions).
+/// The default connect timeout. Linux gives up after six SYN retries.
 const TCP_MILLIS: u64 = 127_000;
 
-/// Programs that serve, and never end by themselves.
+/// The programs that are servers and never exit by themselves.
 const SERVERS: &[&str] = &[
     "apache2-foreground",
     "caddy",
@@ -67,30 +66,30 @@ const SERVERS: &[&str] = &[
     "valkey-server",
 ];
 
-/// Programs that are not simulated, but write no files.
+/// The programs that are not simulated but are known not to write files.
 const READERS: &[&str] = &[
     "awk", "base64", "cut", "df", "diff", "du", "find", "free", "id", "jq", "kubectl", "ps", "sed", "sort", "stat",
     "tr", "uname", "uniq", "whoami", "xargs", "yq",
 ];
 
-/// A call of a command.
+/// The context of one command invocation.
 #[derive(Clone, Copy)]
 pub struct Call<'a> {
-    /// Its name and its arguments.
+    /// The command name and arguments.
     pub words: &'a [Value],
     pub place: &'a Surroundings,
     pub variables: &'a Variables,
     pub streams: &'a Streams,
-    /// The folder that it runs in; empty for the one that its container begins in.
+    /// The working directory, or empty for the container's default.
     pub folder: &'a str,
 }
 
-/// Returns the name of a program without its folder.
+/// Returns the base name of a program.
 pub fn name_of(word: &str) -> &str {
     word.rsplit('/').next().unwrap_or(word)
 }
 
-/// Returns the name of a program that every system has; `None` if it is in a folder of its own.
+/// Returns the base name of a system program, or `None` if its path is outside the system directories.
 pub fn system_name(word: &str) -> Option<&str> {
     let (folder, name) = word.rsplit_once('/').unwrap_or(("", word));
     ["", "/bin", "/usr/bin", "/sbin", "/usr/sbin", "/usr/local/bin"].contains(&folder).then_some(name)
@@ -105,7 +104,7 @@ pub fn is_server<T: AsRef<str>>(line: &[T]) -> bool {
     let has_flag = |flag: char| arguments.iter().any(|word| is_short(word) && word.contains(flag));
     match name {
         "nc" | "ncat" | "netcat" => has_flag('l') || arguments.contains(&"--listen"),
-        // These also do other things.
+        // With these flags, the program does not run a server.
         "nginx" if has_flag('s') || has_flag('t') => false,
         "mysqld" | "postgres" | "php-fpm" if has_flag('V') || has_flag('t') => false,
         "python" | "python3" => arguments.starts_with(&["-m", "http.server"]),
@@ -154,7 +153,7 @@ pub fn may_write<T: AsRef<str>>(line: &[T]) -> bool {
     !READERS.contains(&name) || line.iter().any(|word| word.as_ref().starts_with("-i"))
 }
 
-/// Whether a command asks the network.
+/// Returns whether a command uses the network.
 fn asks(name: &str) -> bool {
     [lookups::NAMES, ports::NAMES, http::NAMES].iter().any(|names| names.contains(&name)) || databases::knows(name)
 }
@@ -164,7 +163,8 @@ fn changes(name: &str) -> bool {
     [folders::NAMES, moves::NAMES].iter().any(|names| names.contains(&name)) || ["tar", dd::NAME].contains(&name)
 }
 
-/// Runs a command. `None` if it is not simulated. It has room of its own: scripts that call each other have little.
+/// Runs a command, or returns `None` if it is not simulated. The future is boxed to keep the stack frames of nested
+/// scripts small.
 pub fn run<'c>(call: &'c Call<'_>) -> BoxFuture<'c, Option<Outcome>> {
     simulated(call).boxed()
 }
@@ -175,7 +175,7 @@ async fn simulated(call: &Call<'_>) -> Option<Outcome> {
     }
     let name = call.name();
     if (asks(name) || changes(name)) && call.words.iter().any(|word| word.basis == Basis::Assumed) {
-        // Nobody knows what it asks for, or which files it changes.
+        // An argument is unknown, so the destination or the affected files are unknown too.
         if changes(name) {
             call.place.files.open_up();
         }
@@ -212,12 +212,12 @@ impl Call<'_> {
         self.streams.output.print(text);
     }
 
-    /// The files as the command sees them.
+    /// Returns the file system as seen from the working directory.
     pub fn files(&self) -> View<'_> {
         self.place.files.seen_from(self.folder)
     }
 
-    /// Reads a file, or the input if that is meant.
+    /// Reads a file, or standard input if `path` refers to it.
     pub fn read(&self, path: &str) -> Result<Value, Problem> {
         match path {
             "-" | "/dev/stdin" => return Ok(self.streams.input.as_deref().cloned().unwrap_or_default()),
@@ -232,7 +232,7 @@ impl Call<'_> {
         }
     }
 
-    /// Writes a message and fails.
+    /// Prints `message` to standard error and returns `code`.
     fn fail(&self, code: i32, message: &str) -> Outcome {
         if !message.is_empty() {
             self.streams.errors.print(&format!("{message}\n"));
@@ -240,13 +240,13 @@ impl Call<'_> {
         Outcome::of(code)
     }
 
-    /// Succeeds with an output that nobody knows.
+    /// Succeeds with unknown output.
     fn assume(&self) -> Outcome {
         self.streams.output.assume();
         Outcome::ASSUMED
     }
 
-    /// Connects to a target, for so many seconds at most.
+    /// Connects to a target, with an optional timeout in seconds.
     async fn connect(&self, target: &Target, seconds: Option<&str>) -> Connection {
         let millis = seconds.and_then(duration::millis).filter(|millis| *millis > 0).unwrap_or(TCP_MILLIS);
         let limit: Duration = self.place.lasts(millis);

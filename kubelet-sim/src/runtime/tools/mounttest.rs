@@ -1,4 +1,4 @@
-//! `mounttest` of agnhost, by which Kubernetes' own tests look at volumes.
+//! agnhost's `mounttest`, which the Kubernetes e2e tests use to inspect volumes.
 
 use super::Call;
 use super::folders::rights;
@@ -8,13 +8,13 @@ use crate::runtime::value::Outcome;
 /// The name of this command.
 pub const NAME: &str = "mounttest";
 
-/// The text that it writes into new files.
+/// The content of new files.
 const CONTENT: &str = "mount-tester new file\n";
-/// The time between two looks at a file, and for all of them, in seconds.
+/// The poll interval for a file, and the default total retry time in seconds.
 const PAUSE_MILLIS: u64 = 2_000;
 const USUAL_TIME: u64 = 180;
 
-/// Runs it. The order is that of the real one: a file is written before it is looked at.
+/// Runs `mounttest`. As in the real command, a file is written before it is inspected.
 pub async fn run(call: &Call<'_>) -> Outcome {
     let option = |name: &str| {
         let mut options = call.arguments().iter().filter_map(|word| word.text.trim_start_matches('-').split_once('='));
@@ -91,7 +91,7 @@ fn read_again(call: &Call<'_>, path: &str) -> bool {
     }
 }
 
-/// Says why something failed, in the words of Go.
+/// Prints an error in Go's format and returns false.
 fn told(call: &Call<'_>, start: &str, path: &str, problem: Problem) -> bool {
     call.print(&format!("{start}: open {path}: {}\n", problem.words().to_lowercase()));
     false

@@ -10,10 +10,10 @@ use crate::runtime::value::{Basis, Outcome};
 /// The names of these commands.
 pub const NAMES: &[&str] = &["chmod", "cp", "ln", "mv", "rm", "touch"];
 
-/// Why something failed, and how a command says it.
+/// An error, and the message that the command prints for it.
 type Failure = (Problem, String);
 
-/// Runs one of them.
+/// Runs one of the commands in [`NAMES`].
 pub fn run(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), "S t");
     let others = &options.others;
@@ -43,7 +43,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     }
 }
 
-/// Returns a function that adds why something failed.
+/// Returns a function that appends an error's description to `prefix`.
 fn told(start: String) -> impl Fn(Problem) -> Failure {
     move |problem| (problem, format!("{start}: {}", problem.words()))
 }
@@ -66,13 +66,13 @@ fn rm(call: &Call<'_>, path: &str, is_deep: bool, is_forced: bool) -> Result<(),
     call.files().remove(path).map_err(failed)
 }
 
-/// Copies a file, or a folder with everything in it.
+/// Copies a file, or a directory recursively.
 fn copy(call: &Call<'_>, path: &str, new: &str, is_deep: bool) -> Result<(), Failure> {
     let files = call.files();
     let info = match files.info(path, if is_deep { Last::Kept } else { Last::Followed }) {
         Ok(info) => info,
         Err(Problem::Unknown) => {
-            // Of a file of the image, nobody knows the content.
+            // The content of an image file is unknown.
             files.write(new, How::Replace).map_err(told(format!("cp: can't create '{new}'")))?.assume();
             return Err((Problem::Unknown, String::new()));
         }
@@ -102,7 +102,7 @@ fn copy(call: &Call<'_>, path: &str, new: &str, is_deep: bool) -> Result<(), Fai
             if file.has_failed() {
                 return Err(told("cp: write error".to_owned())(Errno::NOSPC.into()));
             }
-            // A mode that cannot be kept is none that anything here depends on.
+            // Nothing in the simulation depends on the mode being preserved.
             files.set_mode(new, info.mode).ok();
             Ok(())
         }
@@ -111,7 +111,7 @@ fn copy(call: &Call<'_>, path: &str, new: &str, is_deep: bool) -> Result<(), Fai
 
 fn mv(call: &Call<'_>, path: &str, new: &str) -> Result<(), Failure> {
     match call.files().rename(path, new) {
-        // Between two volumes, it is copied.
+        // Across volumes, copy and then remove.
         Err(Problem::Refused(Errno::XDEV)) => {
             copy(call, path, new, true)?;
             rm(call, path, true, true)
@@ -129,7 +129,7 @@ fn ln(call: &Call<'_>, target: &str, path: &str, is_forced: bool) -> Result<(), 
 }
 
 fn chmod(call: &Call<'_>, options: &Options<'_>) -> Outcome {
-    // `-x` looks like an option.
+    // Do not use the parsed options, because a mode such as `-x` looks like an option.
     let words: Vec<&str> =
         call.arguments().iter().map(|word| word.text.as_str()).filter(|word| *word != "-R").collect();
     let Some((mode, paths)) = words.split_first().filter(|(_, paths)| !paths.is_empty()) else {
@@ -154,7 +154,7 @@ fn set_mode(call: &Call<'_>, path: &str, mode: &str, is_deep: bool) -> Result<()
     files.set_mode(path, new).map_err(failed)
 }
 
-/// Returns a mode after a change: `640`, `u+x`, `go-w`, `a=r`.
+/// Applies a mode change such as `640`, `u+x`, `go-w` or `a=r`.
 fn changed(mode: u32, change: &str) -> Option<u32> {
     if let Ok(new) = u32::from_str_radix(change, 8) {
         return Some(new);

@@ -1,18 +1,18 @@
-//! The options of a command line.
+//! A parser for command-line options.
 
 use crate::runtime::value::text;
 
-/// The options of a command line, and its other words.
+/// The options and operands of a command line.
 #[derive(Debug, Default)]
 pub struct Options<'a> {
     given: Vec<(&'a str, &'a str)>,
-    /// The words that are no options.
+    /// The arguments that are not options.
     pub others: Vec<&'a str>,
 }
 
 impl<'a> Options<'a> {
-    /// Reads the words after a command. `valued` names the options with a value, without their dashes; `p?` is one whose
-    /// value follows at once or not at all.
+    /// Parses the arguments of a command. `value_options` lists the options that take a value, without dashes. A
+    /// trailing `?`, as in `p?`, marks an optional value, which must be attached to the option.
     pub fn read<T: AsRef<str>>(words: &'a [T], valued: &str) -> Self {
         let takes = |name: &str| valued.split(' ').any(|valued| valued == name);
         let mut options = Self::default();
@@ -46,7 +46,7 @@ impl<'a> Options<'a> {
         options
     }
 
-    /// Returns the value of an option that has several names.
+    /// Returns the last value of an option, under any of its `names`.
     pub fn get(&self, names: &[&str]) -> Option<&'a str> {
         self.given.iter().rev().find(|(name, _)| names.contains(name)).map(|(_, value)| *value)
     }
@@ -56,7 +56,7 @@ impl<'a> Options<'a> {
         self.get(names).is_some()
     }
 
-    /// How often an option is given.
+    /// Returns how many times an option was given.
     pub fn count(&self, name: &str) -> usize {
         self.given.iter().filter(|(given, _)| *given == name).count()
     }

@@ -1,16 +1,16 @@
-//! Patterns as in `case` and `[[ … ]]`: `*`, `?` and `[…]`.
+//! Shell patterns, as in `case` and `[[ … ]]`: `*`, `?` and `[…]`.
 
-/// Longer texts and patterns are compared as they are.
+/// Longer strings and patterns are compared literally.
 const LONGEST: usize = 2_048;
 
-/// Whether a text has the form of a pattern.
+/// Returns whether `text` matches `pattern`.
 pub fn matches(pattern: &str, text: &str) -> bool {
     if pattern.len() > LONGEST || text.len() > LONGEST {
         return pattern == text;
     }
     let (pattern, text): (Vec<char>, Vec<char>) = (pattern.chars().collect(), text.chars().collect());
     let (mut pattern, mut text) = (pattern.as_slice(), text.as_slice());
-    // After the last `*`, and where the text that it does not stand for begins.
+    // The backtracking point: the pattern after the last `*`, and the text that the `*` has not consumed.
     let mut star: Option<(&[char], &[char])> = None;
     loop {
         match (pattern.split_first(), text.split_first()) {
@@ -28,14 +28,14 @@ pub fn matches(pattern: &str, text: &str) -> bool {
             }
             _ => {}
         }
-        // The last `*` stands for one more.
+        // Backtrack: let the last `*` consume one more character.
         let Some((rest, [_, after @ ..])) = star else { return false };
         star = Some((rest, after));
         (pattern, text) = (rest, after);
     }
 }
 
-/// Returns the rest of a pattern whose first part stands for a letter.
+/// Matches the first element of `pattern` against one character, and returns the remaining pattern.
 fn one(pattern: &[char], letter: char) -> Option<&[char]> {
     let (first, rest) = pattern.split_first()?;
     let end = rest.iter().skip(1).position(|next| *next == ']').map(|at| at.saturating_add(1));

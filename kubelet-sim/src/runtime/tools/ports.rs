@@ -1,4 +1,4 @@
-//! Commands that try a port: `nc`, `telnet`, and the redirection to `/dev/tcp` of bash.
+//! Commands that connect to a port: `nc`, `telnet`, and bash's `/dev/tcp` redirection.
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -12,12 +12,12 @@ use crate::runtime::value::{Basis, Outcome, Value, bytes_of};
 /// The names of these commands.
 pub const NAMES: &[&str] = &["nc", "ncat", "netcat", "telnet"];
 
-/// The length of the longest answer.
+/// The maximum size of a response.
 const LONGEST: u64 = 1 << 18;
-/// How long an answer may take, if nobody says it.
+/// The default timeout for a response.
 const PATIENCE_MILLIS: u64 = 5_000;
 
-/// Runs one of them.
+/// Runs one of the commands in [`NAMES`].
 pub async fn run(call: &Call<'_>) -> Outcome {
     let name = call.name();
     let options = Options::read(call.arguments(), "w i p s q X x T I O o e");
@@ -41,7 +41,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
         Connection::Refused(address) if name == "telnet" => {
             call.fail(1, &format!("telnet: can't connect to remote host ({}): Connection refused", address.ip()))
         }
-        // Busybox says it only if it is asked twice.
+        // Busybox only prints this error with `-vv`.
         Connection::Refused(_) if words < 2 => Outcome::of(1),
         Connection::Refused(address) => call.fail(1, &format!("{name}: {host} ({address}): Connection refused")),
         Connection::TimedOut(_) if words < 1 => Outcome::of(1),
@@ -49,7 +49,7 @@ pub async fn run(call: &Call<'_>) -> Outcome {
     }
 }
 
-/// Sends the input, and prints the answer.
+/// Sends the input and prints the response.
 async fn converse(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>) -> Outcome {
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
     if input.basis == Basis::Assumed || input.text.is_empty() {
@@ -61,7 +61,7 @@ async fn converse(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>)
         stream.take(LONGEST).read_to_end(&mut answer).await
     };
     let limit = seconds.and_then(duration::millis).filter(|limit| *limit > 0).unwrap_or(PATIENCE_MILLIS);
-    // Many servers leave the connection open after their answer.
+    // Many servers keep the connection open after responding.
     drop(tokio::time::timeout(call.place.lasts(limit), exchange).await);
     let answer = Value::of_bytes(&answer).text;
     if is_known(&answer) {
@@ -71,13 +71,14 @@ async fn converse(call: &Call<'_>, mut stream: TcpStream, seconds: Option<&str>)
     call.assume()
 }
 
-/// Whether an answer is that of a real server. The simulated ones speak only HTTP, and refuse everything else without a page.
+/// Returns whether a response is what the real server would send. Simulated servers only speak HTTP, and reject other
+/// protocols with an empty 400 response.
 fn is_known(answer: &str) -> bool {
     let is_refusal = answer.starts_with("HTTP/1.1 400") && !answer.to_ascii_lowercase().contains("content-type");
     !answer.is_empty() && !is_refusal
 }
 
-/// Opens a connection as the redirection to a file `/dev/tcp/HOST/PORT` does.
+/// Opens a connection, as a redirection to `/dev/tcp/HOST/PORT` does.
 pub async fn open(call: &Call<'_>, file: &Value, address: &str) -> Outcome {
     let Some((host, port)) = address.split_once('/') else { return Outcome::of(1) };
     if file.basis == Basis::Assumed {

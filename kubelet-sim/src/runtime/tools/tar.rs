@@ -1,4 +1,4 @@
-//! `tar`, by which `kubectl cp` copies files into a container and out of it.
+//! `tar`, which `kubectl cp` uses to copy files into and out of a container.
 
 use super::Call;
 use super::archive::{Entry, Kind, read, write};
@@ -6,10 +6,10 @@ use super::options::Options;
 use crate::runtime::files::{How, Last, Nature, Problem};
 use crate::runtime::value::{Basis, Outcome, Value, bytes_of, text};
 
-/// The options with a value.
+/// The options that take a value.
 const VALUED: &str = "f C b T X directory exclude file";
 
-/// Returns the arguments of `tar` with a dash before the first one, which may lack it.
+/// Returns the arguments with a dash added to the first one, where `tar` allows omitting it.
 fn dashed<T: AsRef<str>>(arguments: &[T]) -> Vec<String> {
     let mut words: Vec<String> = arguments.iter().map(|word| text(word).to_owned()).collect();
     if let Some(first) = words.first_mut().filter(|first| !first.starts_with('-')) {
@@ -18,21 +18,21 @@ fn dashed<T: AsRef<str>>(arguments: &[T]) -> Vec<String> {
     words
 }
 
-/// Whether `tar` is simulated with these arguments: without packing.
+/// Returns whether `tar` is simulated with these arguments. Compression is not simulated.
 pub fn simulates<T: AsRef<str>>(arguments: &[T]) -> bool {
     let words = dashed(arguments);
     let options = Options::read(&words, VALUED);
     options.has(&["c", "x", "t"]) && !options.has(&["z", "j", "J", "gzip", "bzip2", "xz", "zstd"])
 }
 
-/// Whether it reads its input with these arguments.
+/// Returns whether `tar` reads standard input with these arguments.
 pub fn reads<T: AsRef<str>>(arguments: &[T]) -> bool {
     let words = dashed(arguments);
     let options = Options::read(&words, VALUED);
     !options.has(&["c"]) && matches!(options.get(&["f", "file"]), None | Some("-"))
 }
 
-/// Runs it.
+/// Runs `tar`.
 pub fn run(call: &Call<'_>) -> Outcome {
     let words = dashed(call.arguments());
     let options = Options::read(&words, VALUED);
@@ -44,7 +44,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     let archive = match call.read(file) {
         Ok(value) if value.basis == Basis::Simulated => value,
         Ok(_) | Err(Problem::Unknown) => {
-            // It may have anything in it.
+            // An unknown archive could contain any file.
             call.place.files.open_up();
             return call.assume();
         }
@@ -118,7 +118,7 @@ fn pack(call: &Call<'_>, paths: &[&str], file: &str, folder: &str) -> Outcome {
     outcome
 }
 
-/// Adds a file, or a folder with everything in it. The error names the file that cannot be read.
+/// Adds a file, or a directory recursively. The error includes the path that could not be read.
 fn add(call: &Call<'_>, folder: &str, path: &str, entries: &mut Vec<Entry>) -> Result<(), (String, Problem)> {
     let at = if path.starts_with('/') { path.to_owned() } else { format!("{folder}{path}") };
     let failed = |problem: Problem| (path.to_owned(), problem);

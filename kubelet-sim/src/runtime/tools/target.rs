@@ -1,4 +1,4 @@
-//! The host and the port that a command asks for.
+//! The host and port that a command connects to.
 
 /// A host and a port.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -10,12 +10,13 @@ pub struct Target {
 }
 
 impl Target {
-    /// Creates a target; without a host, it is the pod itself.
+    /// Creates a target. The host defaults to `localhost`.
     pub fn new(host: Option<&str>, port: u16) -> Self {
         Self { host: host.filter(|host| !host.is_empty()).unwrap_or("localhost").to_owned(), port }
     }
 
-    /// Reads `db`, `db:5432`, `scheme://user:password@db:5432/path` or the first of several.
+    /// Parses `db`, `db:5432` or `scheme://user:password@db:5432/path`. Of a comma-separated list, only the first entry
+    /// is used.
     pub fn read(text: &str, usual_port: u16) -> Self {
         let (scheme, rest) = text.split_once("://").unwrap_or(("", text));
         let authority = rest.split(['/', '?', ',']).next().unwrap_or(rest);

@@ -10,12 +10,12 @@ use crate::runtime::value::{Basis, Outcome, Value};
 /// The names of this command.
 pub const NAMES: &[&str] = &["[", "[[", "test"];
 
-/// The longest regular expression, and the longest text that is searched.
+/// The maximum length of a regular expression and of the text that it searches.
 const LONGEST: (usize, usize) = (1 << 10, 1 << 16);
-/// Scripts can ask for so many parts of what `=~` finds.
+/// The maximum number of `=~` capture groups that a script can read.
 const MOST_PARTS: usize = 10;
 
-/// Runs it.
+/// Runs a test expression.
 pub fn run(call: &Call<'_>) -> Outcome {
     let has_patterns = call.name() == "[[";
     let is_bracket = |text: &str| ["]", "]]"].contains(&text) || (has_patterns && ["(", ")"].contains(&text));
@@ -36,8 +36,8 @@ pub fn run(call: &Call<'_>) -> Outcome {
     if any.code == 2 { call.fail(2, "sh: bad number") } else { any }
 }
 
-/// Compares texts. Of what nobody knows, the answer is the one that scripts wait for: a file is there, a text is not empty, a
-/// number has been reached.
+/// Evaluates one comparison. If an operand is unknown, the result is the one that scripts usually wait for: a file
+/// exists, a string is not empty, or a number has been reached.
 fn compared(words: &[&Value], has_patterns: bool, ask: &dyn Fn(&str, &str) -> Outcome) -> Outcome {
     let is_known = words.iter().all(|word| word.basis == Basis::Simulated);
     let is_same = |left: &str, right: &str| if has_patterns { matches(right, left) } else { left == right };
@@ -79,7 +79,8 @@ fn hoped(is_true: bool) -> Outcome {
     Outcome { basis: Basis::Assumed, ..of(is_true) }
 }
 
-/// Answers a question about a file, such as `-f`. One that may be there is. `kubectl cp` asks if its target is a folder.
+/// Evaluates a file test such as `-f`. A file that may exist is assumed to exist. `-d` is more careful, because
+/// `kubectl cp` uses it to check whether its target is a directory.
 fn asked(call: &Call<'_>, operator: &str, path: &str) -> Outcome {
     let last = if matches!(operator, "-L" | "-h") { Last::Kept } else { Last::Followed };
     match call.files().info(path, last) {
@@ -98,8 +99,8 @@ fn asked(call: &Call<'_>, operator: &str, path: &str) -> Outcome {
     }
 }
 
-/// Returns what the `=~` of a comparison finds: the whole, and then the part in each pair of parentheses. `None` if nothing
-/// is searched.
+/// Returns the captures of a `=~` comparison: the whole match, then each group. Returns `None` if the command has no
+/// `=~`.
 pub fn searched(words: &[Value]) -> Option<[Value; MOST_PARTS]> {
     let place = words.iter().position(|word| word.text == "=~")?;
     let (left, right) = (words.get(place.checked_sub(1)?)?, words.get(place.saturating_add(1))?);
@@ -112,7 +113,7 @@ pub fn searched(words: &[Value]) -> Option<[Value; MOST_PARTS]> {
     }))
 }
 
-/// Returns a function that looks for a regular expression. One that cannot be read stands for itself.
+/// Returns a matcher for a regular expression. An invalid expression is matched literally.
 pub fn search(expression: &str) -> impl Fn(&str) -> bool {
     let regex = compiled(expression);
     move |text| match &regex {
@@ -121,7 +122,7 @@ pub fn search(expression: &str) -> impl Fn(&str) -> bool {
     }
 }
 
-/// Classes like `\w` are those of ASCII, as in a container without a locale.
+/// Compiles a regular expression. Classes such as `\w` are ASCII-only, as in a container without a locale.
 fn compiled(expression: &str) -> Option<Regex> {
     let text = Some(expression).filter(|text| text.len() <= LONGEST.0)?;
     RegexBuilder::new(text).unicode(false).build().ok()

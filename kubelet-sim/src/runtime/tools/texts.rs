@@ -1,4 +1,4 @@
-//! Commands that print or search texts.
+//! Commands that print or search text.
 
 use jiff::Timestamp;
 use jiff::fmt::strtime;
@@ -10,7 +10,7 @@ use super::test::search;
 use crate::runtime::files::How;
 use crate::runtime::value::{Basis, Outcome, text};
 
-/// The largest number that `seq` prints numbers for.
+/// The maximum number of values that `seq` prints.
 const MOST_NUMBERS: usize = 10_000;
 
 /// Whether one of these commands is simulated with these arguments.
@@ -23,7 +23,7 @@ pub fn simulates(name: &str, arguments: &[&str]) -> bool {
     }
 }
 
-/// Runs one of them.
+/// Runs one of the text commands.
 pub fn run(call: &Call<'_>) -> Outcome {
     let arguments: Vec<&str> = call.arguments().iter().map(text).collect();
     if call.words.iter().any(|word| word.basis == Basis::Assumed) {
@@ -48,7 +48,7 @@ pub fn run(call: &Call<'_>) -> Outcome {
     Outcome::of(0)
 }
 
-/// Returns what `hostname` prints with an option.
+/// Returns the output of `hostname` with the given option.
 fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
     let (pod, host) = (call.place.network.pod(), call.variables.get("HOSTNAME").unwrap_or_default().text);
     let whole = if pod.whole_name.is_empty() { &host } else { &pod.whole_name };
@@ -62,7 +62,7 @@ fn host_name(call: &Call<'_>, option: Option<&str>) -> String {
     }
 }
 
-/// Writes its input to files too.
+/// Copies standard input to standard output and to files.
 fn tee(call: &Call<'_>) -> Outcome {
     let options = Options::read(call.arguments(), "");
     let input = call.streams.input.as_deref().cloned().unwrap_or_default();
@@ -110,7 +110,7 @@ fn unescaped(text: &str) -> String {
     plain
 }
 
-/// Fills arguments into the format of `printf`, which is repeated until all are used.
+/// Applies a `printf` format, repeating it until all arguments are used.
 fn formatted(arguments: &[&str]) -> String {
     let Some((format, mut values)) = arguments.split_first() else { return String::new() };
     let (format, mut text) = (unescaped(format), String::new());
@@ -137,7 +137,7 @@ fn formatted(arguments: &[&str]) -> String {
     }
 }
 
-/// Prints the time, which goes by as fast as the cluster's.
+/// Prints the current time, which advances at the speed of cluster time.
 fn date(call: &Call<'_>, format: Option<&str>) {
     let (real, felt) = (call.place.began.elapsed(), call.place.age());
     let now = Timestamp::now().checked_sub(real).and_then(|began| began.checked_add(felt)).unwrap_or_default();
@@ -194,7 +194,8 @@ fn grep(call: &Call<'_>) -> Outcome {
     if problem.succeeded() { Outcome::of(i32::from(!has_found)) } else { Outcome::of(2) }
 }
 
-/// Turns a basic expression into an extended one: there, `+` and others have a meaning only behind a backslash.
+/// Converts a basic regular expression, in which `+` and similar characters are only special after a backslash, to an
+/// extended one.
 fn extended(basic: &str) -> String {
     let (mut extended, mut letters) = (String::new(), basic.chars());
     while let Some(letter) = letters.next() {

@@ -1,4 +1,4 @@
-//! Programs that wait until something answers, and then run a command: `wait-for-it`, `wait-for`, `dockerize`, `wait4x`.
+//! Programs that wait for an endpoint and then run a command: `wait-for-it`, `wait-for`, `dockerize` and `wait4x`.
 
 use futures_util::FutureExt;
 
@@ -13,7 +13,7 @@ use crate::runtime::value::{Outcome, text};
 /// The time between two attempts.
 const PAUSE_MILLIS: u64 = 1_000;
 
-/// A program that waits.
+/// A supported wait program.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Program {
     WaitForIt,
@@ -22,13 +22,13 @@ enum Program {
     Wait4x,
 }
 
-/// The event that a program waits for.
+/// The parsed command line of a wait program.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Wait<'a, T> {
     program: Program,
-    /// Addresses: `db:5432`, `http://web/health`.
+    /// The endpoints to wait for, such as `db:5432` or `http://web/health`.
     targets: Vec<String>,
-    /// How long; 0 for ever.
+    /// The timeout. 0 means no timeout.
     limit: &'a str,
     is_quiet: bool,
     /// Whether the command runs only if the wait succeeds.
@@ -37,7 +37,7 @@ pub struct Wait<'a, T> {
     pub command: &'a [T],
 }
 
-/// Reads the command line of such a program. `None` if it is another one.
+/// Parses the command line of a wait program. Returns `None` for any other command.
 pub fn read<T: AsRef<str>>(line: &[T]) -> Option<Wait<'_, T>> {
     let (first, rest) = line.split_first()?;
     let program = match name_of(first.as_ref()).trim_end_matches(".sh") {
@@ -87,7 +87,7 @@ fn dockerize<T: AsRef<str>>(words: &[T]) -> Wait<'_, T> {
     Wait { program: Program::Dockerize, targets, limit, is_quiet: false, is_strict: true, command: rest }
 }
 
-/// Waits. The command is left to the caller.
+/// Waits for the targets. The caller runs the command.
 pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
     let name = call.name();
     let say = |message: String| {
@@ -131,7 +131,7 @@ pub async fn run<T>(wait: &Wait<'_, T>, call: &Call<'_>) -> Outcome {
     Outcome::of(code)
 }
 
-/// Asks again and again, until something answers.
+/// Polls a target until it responds.
 async fn answered(call: &Call<'_>, target: &str) -> Outcome {
     loop {
         if target.starts_with("http") {
