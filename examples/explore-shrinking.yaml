@@ -1,4 +1,5 @@
-# A Deployment shrinks while a good version replaces a broken one. Which pods go? (Kubernetes 119536)
+# A Deployment is scaled down while a good version replaces a broken one. The broken pods must be removed first
+# (Kubernetes issue 119536).
 steps:
 - - apiVersion: apps/v1
     kind: Deployment
@@ -17,6 +18,6 @@ steps:
 - scale deployment web --replicas=2
 rules:
 - name: broken-pods-go-first
-  atRest: >-
+  whenSettled: >-
     !objects.exists(it, it.kind == 'Pod' && has(it.spec.containers[0].readinessProbe)) ||
     !history.exists(it, it.deleted && it.object.kind == 'Pod' && !has(it.object.spec.containers[0].readinessProbe))

@@ -1,4 +1,4 @@
-# Two new versions in a row. With the fault "lag", a controller that trusts its cache of ReplicaSets makes too many pods.
+# Two updates in a row. With the fault "lag", a controller that trusts its stale ReplicaSet cache creates too many pods.
 steps:
 - - apiVersion: apps/v1
     kind: Deployment

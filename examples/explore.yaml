@@ -1,5 +1,5 @@
-# Steps for the controllers of Deployments: squall explore --own examples/explore.yaml
-# docs/explore.md shows how Kubernetes' own take their place.
+# Steps that test Squall's Deployment and ReplicaSet controllers: squall explore --own examples/explore.yaml
+# docs/explore.md shows how to test the controllers of Kubernetes instead.
 steps:
 - - apiVersion: apps/v1
     kind: Deployment

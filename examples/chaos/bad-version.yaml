@@ -1,10 +1,10 @@
 name: bad-version
-title: A version turns bad after a while, with and without a readiness probe, and the controllers die during the undo
+title: A bad version is rolled out with and without a readiness probe, and a controller-manager is killed during the undo
 explain: |
-  Version 3 fails from its fifth request on. With a readiness probe and minReadySeconds, the first new pod is caught:
-  the rollout stops by itself, the old pods keep serving, and the undo has little to do. Without a probe, every pod is
-  replaced by a failing one, and client requests fail until a user undoes the rollout. In both cases the leading
-  controller-manager is killed in the middle of the undo.
+  Version 3 returns errors from its fifth request on. With a readiness probe and minReadySeconds, the first new pod
+  never becomes available: the rollout stalls, the old pods keep serving, and the undo has little to do. Without a
+  probe, every pod is replaced by a failing one, and client requests fail until a user undoes the rollout. During the
+  undo, the first arm kills the leading controller-manager and the second arm kills the standby.
 mutant: no-readiness
 arms:
 - name: with-probe
@@ -17,7 +17,7 @@ arms:
   - ctl: apply -f ../chapter/kubia-deployment-v3-with-readinesscheck.yaml
   - await: {newReplicaSet: {deployment: kubia, image: "luksa/kubia:v3", replicas: 1}}
   - load: {service: kubia}
-  - rest: 5s
+  - sleep: 5s
   - await: {pods: {image: "luksa/kubia:v3", active: "<=1", ready: 0}}
     within: 2s
   - await: {pods: {image: "luksa/kubia:v2", ready: 3}}

@@ -1,9 +1,10 @@
 name: client-interrupted-every-step
-title: The client of a rolling-update dies, or is cut off, after each of its steps
+title: The client of a rolling-update is killed or cut off after each of its steps
 explain: |
-  Like client-interrupted, for the steps of a rolling-update of three pods. Whatever the step, the update is never
-  finished: the old controller, the new one, or both, stay as they are. The client stops itself after each step
-  (`--stop-after`), so that each is hit exactly. One more arm has a Deployment, which converges.
+  Repeats client-interrupted for the individual steps of a rolling-update of three pods. Whichever step is interrupted,
+  the update never finishes, and the ReplicationControllers stay as they are. The client suspends itself after the
+  chosen step (`--stop-after`), so that the fault hits exactly that step. One more arm updates a Deployment, which
+  converges.
 mutant: no-floor
 limit: 2m
 arms:

@@ -1,12 +1,13 @@
 name: client-interrupted
-title: The client dies, or is cut off, in the middle of an update
+title: The client is killed or cut off in the middle of an update
 explain: |
-  The point of chapter 9. `ctl rolling-update` drives an update from the client: it scales one controller up and the
-  other down, one request after the other. When the client dies midway, or loses its network, nothing continues the
-  update: it stays half done, forever. A Deployment gets the desired state in one request, and the control plane drives
-  the update. The same fault on its client changes nothing: the Deployment converges.
+  This is the main point of chapter 9 of Kubernetes in Action. `squall rolling-update` drives an update from the client:
+  it scales one ReplicationController up and the other down, one request at a time. If the client is killed or loses its
+  network, nothing continues the update, and it stays half finished. A Deployment receives the desired state in one
+  request, and the control plane drives the update. The same fault on its client has no effect: the Deployment
+  converges.
 
-  Four arms run side by side: each kind of update with its client killed, and with its client cut off.
+  Four arms run in parallel: each kind of update, with its client killed and with its client cut off.
 mutant: no-floor
 
 arms:

@@ -1,9 +1,10 @@
 name: clock-jumps
-title: The clocks of the controllers jump a day ahead and back, and a CronJob still starts each Job once
+title: The controller-managers' clocks jump a day ahead and back, and a CronJob still starts each Job only once
 explain: |
-  A CronJob starts a Job at midnight. The clock of the leading controller-manager jumps a day ahead, so that midnight
-  seems to have passed, and the Job starts. Then the clock is right again, the leader dies, and the clock of its
-  successor jumps too. The finished Job is gone by then, but its time is not forgotten: nothing starts for it again.
+  A CronJob is scheduled for midnight. The clock of the leading controller-manager jumps a day ahead, so midnight seems
+  to have passed and the Job starts. Then the clock is corrected, the leader is killed, and the clock of its successor
+  jumps too. The finished Job has been deleted by then, but its scheduled time is still recorded, so no second Job
+  starts.
 mutant: forget-times
 arms:
 - name: schedule
@@ -29,10 +30,10 @@ arms:
   - fault: {kill: controller-leader}
     name: killed
     for: 2s
-  - rest: 4s
+  - sleep: 4s
   - fault: {clock: {of: controller-leader, skew: 24h}}
     name: ahead-again
-  - rest: 8s
+  - sleep: 8s
   expect:
   - that: {events: {reason: SuccessfulCreate, object: nightly, count: 1}}
     within: 1s

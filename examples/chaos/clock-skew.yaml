@@ -1,10 +1,10 @@
 name: clock-skew
-title: Clocks are wrong while pods must stay ready
+title: The nodes' clocks are skewed during a rollout with minReadySeconds
 explain: |
-  A new pod counts as available after it has been ready for minReadySeconds. The nodes' clocks are an hour behind, so by
-  their timestamps a pod that just became ready has been ready for an hour. A controller that compares one clock with
-  another would continue at once. These controllers measure readiness by their own clock (kubernetes 29229), and the
-  rollout takes its time.
+  A new pod counts as available after it has been ready for minReadySeconds. The nodes' clocks are an hour behind, so
+  according to their timestamps, a pod that just became ready has been ready for an hour. A controller that compared
+  these timestamps with its own clock would continue immediately. Squall's controllers measure readiness only with their
+  own clock (Kubernetes issue 29229), so the rollout waits for the full time.
 mutant: trust-clocks
 arms:
 - name: rollout

@@ -1,9 +1,10 @@
 name: controller-killed
-title: The controller-manager is killed after it created the new ReplicaSet and before it reports it
+title: The controller-manager is killed between creating the new ReplicaSet and updating the Deployment's status
 explain: |
-  The leading controller-manager has created the ReplicaSet of the new version, and dies before the Deployment's status
-  shows it: its link is slow, and everything it sends after the ReplicaSet is lost. The next leader finds the ReplicaSet
-  by its template and creates no second one. No needed pod is scaled down, and no client request fails.
+  The leading controller-manager creates the ReplicaSet for the new version, and is killed before the Deployment's
+  status shows it: its link is slow, and everything that it sends after the ReplicaSet is lost. The next leader finds
+  the ReplicaSet by its template and does not create a second one. No required pod is scaled down, and no client request
+  fails.
 mutant: trust-status
 arms:
 - name: rollout

@@ -1,10 +1,10 @@
 name: controller-paused
-title: The leading controller-manager is frozen past its lease; its packets arrive after another one was elected
+title: The leading controller-manager stalls until its Lease expires, and its writes arrive after the next election
 explain: |
-  The leader is creating pods when its packets stop arriving. Its lease expires, and another leader creates the
-  remaining pods. Then the old packets arrive after all, for pods that are no longer wanted. The store refuses each of
-  these writes, because each carries its election. Later the leader is frozen (SIGSTOP) for longer than its lease, and
-  resumes (SIGCONT) as if it still led, with the same result.
+  The leader is creating pods when its packets stop arriving. Its Lease expires, and a new leader creates the remaining
+  pods. Then the old leader's packets arrive, with requests for pods that are no longer needed. The store rejects these
+  writes, because each write identifies the election that its sender won. Later, the leader is frozen (SIGSTOP) until
+  its Lease expires, and resumes (SIGCONT) as if it were still the leader. Its writes are rejected too.
 mutant: no-fencing
 cluster: {nodes: 2}
 arms:

@@ -1,9 +1,9 @@
 name: daemon-set-node-killed
-title: A node dies while a DaemonSet is updated, and another one begins to fit
+title: A node is killed during a DaemonSet update, and another node becomes eligible
 explain: |
-  A DaemonSet has one pod on each node that it fits. A node dies in the middle of its update. As long as that node has
-  no ready pod, no other node may lose its own. When the node is back, the update goes on. Then another node gets the
-  label that the DaemonSet asks for, and so its pod.
+  A DaemonSet has one pod on each eligible node. One node is killed in the middle of an update. While that node has no
+  ready pod, no other node may lose its pod. When the node is back, the update continues. Then another node gets the
+  label that the DaemonSet selects, and must get a pod.
 mutant: no-floor
 cluster: {nodes: 4}
 limit: 3m
@@ -33,11 +33,11 @@ arms:
     name: death
     when: {pods: {image: "luksa/kubia:v2", active: ">=1"}}
   - ctl: set image daemonset agent agent=luksa/kubia:v2
-  - rest: 10s
+  - sleep: 10s
   - heal: death
   - await: {rolledOut: {daemonSet: agent, image: "luksa/kubia:v2"}}
-  # Any change of a pod would have the controller look at the nodes too.
-  - rest: 1s
+  # Let the pods settle, because any pod change would also make the controller check the nodes.
+  - sleep: 1s
   - ctl: label node node-3 agents=yes
   expect:
   - that: {pods: {image: "luksa/kubia:v2", active: 4, ready: 4}}

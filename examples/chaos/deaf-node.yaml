@@ -1,9 +1,9 @@
 name: deaf-node
-title: A node sends heartbeats, but its watch receives nothing
+title: A node sends heartbeats, but its watch receives no events
 explain: |
-  The watch of one kubelet is held back while its heartbeats continue. New pods that are bound to it never start, and
-  old pods that it should stop keep running. The rollout must wait within its limits: it removes no old pod for a new
-  one that has not started. When the watch resumes, so does the rollout, and no client request fails.
+  The watch events of one kubelet are withheld while its heartbeats continue. New pods that are bound to the node never
+  start, and old pods that it should stop keep running. The rollout must wait within its limits: it removes no old pod
+  for a new pod that has not started. When the watch resumes, the rollout continues, and no client request fails.
 mutant: no-floor
 arms:
 - name: rollout

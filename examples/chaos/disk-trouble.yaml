@@ -1,9 +1,10 @@
 name: disk-trouble
-title: A slow disk, a full disk, torn logs, and all apiservers restarted in turn, during rollouts
+title: Rollouts continue through a slow disk, a full disk, torn logs and a rolling restart of the apiservers
 explain: |
-  One apiserver's disk is slow, another's is full: that apiserver stops rather than acknowledge writes that it cannot
-  store, and comes back when there is space. Then all lose power at once, and their last writes are torn. Finally each
-  is restarted in turn. Rollouts continue meanwhile, and no acknowledged write may be lost.
+  First, one apiserver's disk is slow. Then another apiserver's disk is full: that apiserver stops instead of
+  acknowledging writes that it cannot store, and restarts when there is space. Next, all apiservers lose power at once,
+  and their last writes are torn. Finally, the apiservers are restarted one by one. Rollouts continue throughout, and no
+  acknowledged write may be lost.
 mutant: no-sync
 cluster: {checkers: 4}
 arms:
@@ -18,14 +19,14 @@ arms:
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}
     within: 25s
-  - rest: 3s
+  - sleep: 3s
   - fault: {fullDisk: raft-follower}
     name: full-disk
     for: 2s
   - ctl: set image deployment kubia nodejs=luksa/kubia:v4
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v4"}}
     within: 25s
-  - rest: 3s
+  - sleep: 3s
   - fault: {tear: apiservers}
     name: torn
     for: 1s
@@ -33,7 +34,7 @@ arms:
     exit: any
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}
     within: 25s
-  - rest: 2s
+  - sleep: 2s
   - fault: {restart: apiserver-0}
     name: restart-0
     for: 1s

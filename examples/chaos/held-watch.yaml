@@ -1,9 +1,9 @@
 name: held-watch
-title: The ReplicaSet controller sees changes of pods late
+title: The ReplicaSet controller receives pod events late
 explain: |
-  The leading controller-manager receives all changes of pods late. A controller that counted only the received pods
-  would create the same pods again. This one waits until its watch shows its own writes before it decides again
-  (kubernetes 129795).
+  The leading controller-manager receives all pod events late. A controller that counted only the pods in its cache
+  would create the same pods again. Squall's controller waits until its watch shows its own writes before it decides
+  again (Kubernetes issue 129795).
 mutant: stale-reads
 arms:
 - name: scaling

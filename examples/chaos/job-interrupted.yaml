@@ -1,9 +1,9 @@
 name: job-interrupted
-title: The leading controller-manager dies between a Job's note of its finished pods and the end of its count
+title: The leading controller-manager is killed while it counts a Job's finished pods
 explain: |
-  The pods of a Job succeed. The leading controller-manager notes that in the Job's status, and dies before it lets the
-  pods go. The next leader finds both, the pods and the note. It must count each success once and lose none, whether
-  the Job counts its pods or their indexes.
+  The pods of a Job succeed. The leading controller-manager records them in the Job's status, and is killed before it
+  removes their finalizers. The next leader finds both the pods and the status. It must count each success exactly once,
+  for indexed and non-indexed Jobs.
 mutant: count-again
 arms:
 - name: jobs

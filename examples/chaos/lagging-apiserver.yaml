@@ -1,9 +1,10 @@
 name: lagging-apiserver
 title: The controllers must reconnect to an apiserver that lags behind
 explain: |
-  Both followers receive everything late. While a Deployment is scaled, all connections of the leading
-  controller-manager are reset: it reconnects to a lagging follower, and its watches show a past without its own last
-  writes. It must not decide by that state, or it would create the same pods again (kubernetes 59848).
+  Both Raft followers receive everything late. While a Deployment is scaled up, all connections of the leading
+  controller-manager are reset. It reconnects to a lagging follower, whose state does not include the controller's
+  latest writes. The controller must not act on that state, or it would create the same pods again (Kubernetes issue
+  59848).
 mutant: stale-reads
 arms:
 - name: scaling

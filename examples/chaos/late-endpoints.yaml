@@ -1,9 +1,9 @@
 name: late-endpoints
 title: Endpoint updates arrive late while pods terminate
 explain: |
-  Nodes learn late that a pod is no longer an endpoint of its service, and send it requests while it terminates. A pod
-  that ended at once would refuse them. A pod whose preStop hook waits goes on serving until every node has heard, and
-  refuses none.
+  Nodes learn late that a pod is no longer an endpoint of its Service, and keep sending it requests while it terminates.
+  A pod that exited immediately would refuse these connections. A pod that waits in a preStop hook keeps serving until
+  every node has received the update, so no request fails.
 mutant: no-draining
 arms:
 - name: rollout

@@ -1,8 +1,8 @@
 name: late-successor
-title: The next controller leader sees the last writes of its predecessor late
+title: The next controller leader receives the last writes of its predecessor late
 explain: |
-  The leading controller-manager dies while it scales a Deployment up, and the standby receives changes of pods late:
-  when it is elected, it has not seen the last pods. It must not decide before it has seen everything that was written
+  The leading controller-manager is terminated while it scales up a Deployment. The standby receives pod events late, so
+  it has not seen the newest pods when it is elected. It must not act until it has seen everything that was written
   before its election, or it would create the same pods again.
 mutant: stale-reads
 arms:

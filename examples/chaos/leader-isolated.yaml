@@ -1,9 +1,9 @@
 name: leader-isolated
 title: The Raft leader is isolated and does not notice
 explain: |
-  No packet passes between the leader and the other apiservers, and no connection is closed: packets are just lost. The
-  others elect a new leader; clients still reach the old one, which believes that it leads. It must acknowledge no write
-  and answer no read: it cannot know what the others have done meanwhile.
+  All packets between the leader and the other apiservers are dropped, but no connection is closed. The other apiservers
+  elect a new leader. Clients can still reach the old leader, which believes that it still leads. It must not
+  acknowledge any write or serve any read, because it cannot know what the new leader has committed.
 mutant: local-reads
 cluster: {checkers: 4}
 arms:

@@ -1,9 +1,9 @@
 name: node-isolated
 title: A node with old and new pods is cut off in the middle of a rollout, and comes back later
 explain: |
-  A node reaches no apiserver and no other node. Its pods keep running, but their status is lost: the node counts as
-  lost. An impatient user force-deletes its pods, and others are created on other nodes. When the node comes back it
-  learns that its pods are gone, and stops them: none may keep running as a zombie.
+  A node cannot reach any apiserver or any other node. Its pods keep running, but it cannot report their status, so the
+  node counts as lost. A user force-deletes its pods, and replacements are created on other nodes. When the node comes
+  back, it learns that its pods were deleted and must stop all of them.
 mutant: keep-zombies
 limit: 2m
 arms:
@@ -17,7 +17,7 @@ arms:
     when: {all: [{newReplicaSet: {deployment: kubia, replicas: ">=3"}}, {oldReplicaSets: {deployment: kubia, replicas: ">=1"}}]}
     name: isolated
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
-  - rest: 7s
+  - sleep: 7s
   - ctl: delete po --field-selector=spec.nodeName=node-1 -l app=kubia --force --grace-period=0
     exit: any
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}

@@ -1,11 +1,11 @@
 name: nodes-apart
 title: Two nodes cannot reach each other, but both reach the control plane
 explain: |
-  The network between two nodes is down. All other members reach both: their heartbeats arrive, their kubelets probe
-  their own pods, every pod is ready and every endpoint good. So the rollout proceeds normally. Only requests that
-  arrive at one node for a pod on the other are affected. In this cluster (retryBackends) they wait until another pod
-  is tried, and at most those in flight fail. With one backend for each connection, as with kube-proxy, each of them
-  waits until its client gives up.
+  The network between two nodes is down, but all other members can reach both. Their heartbeats arrive and their
+  kubelets probe their own pods, so every pod and endpoint is ready and the rollout proceeds normally. Only requests
+  that arrive at one node for a pod on the other node are affected. With retryBackends, as in this cluster, such a
+  request is retried on another pod, and only requests that were in flight can fail. With one backend per connection, as
+  in kube-proxy, each such request hangs until its client times out.
 mutant: one-backend
 cluster: {retryBackends: true}
 arms:
@@ -21,13 +21,13 @@ arms:
     name: apart
   - ctl: set image deployment kubia nodejs=luksa/kubia:v2
   - await: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}
-  - rest: 12s
+  - sleep: 12s
   - heal: apart
   expect:
   - that: {rolledOut: {deployment: kubia, image: "luksa/kubia:v2"}}
     stays: 3s
   - that: {pods: {active: 6, ready: 6}}
     stays: 3s
-  # At most one for each client: the requests in flight when the network went down.
+  # At most one failure per client: the request that was in flight when the network went down.
   - that: {failedRequests: "<=6"}
     within: 1s

@@ -1,9 +1,9 @@
 name: quorum-lost
-title: All apiservers lose power at the same moment, and come back after a while
+title: All apiservers lose power at the same time, and come back later
 explain: |
-  In the middle of a rollout the whole control plane disappears. The pods and their service keep running. When all
-  apiservers are back, everything that was acknowledged is there, silent nodes do not count as lost, and the rollout
-  continues where it was.
+  All apiservers are killed in the middle of a rollout. The pods and their Service keep running. When the apiservers are
+  back, every acknowledged write must still be there, nodes that could not send heartbeats must not count as lost, and
+  the rollout must continue where it stopped.
 mutant: no-sync
 cluster: {checkers: 4}
 arms:

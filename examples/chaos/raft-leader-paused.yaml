@@ -1,9 +1,10 @@
 name: raft-leader-paused
-title: The Raft leader is frozen, another is elected, and the first wakes up believing that it still leads
+title: The Raft leader is frozen, another is elected, and the old leader resumes as if it still led
 explain: |
-  SIGSTOP freezes the leader of the store in the middle of a rollout. The others elect a new leader and continue. When
-  the first one resumes, its clients send it requests before it has heard of the new term. A read from its own state
-  would be older than state that other clients have already seen. So it asks a quorum before each read.
+  SIGSTOP freezes the Raft leader in the middle of a rollout. The other apiservers elect a new leader and continue. When
+  the old leader resumes, its clients send it requests before it has learned of the new term. A read from its local
+  state would be older than what other clients have already seen, so it confirms its leadership with a quorum before
+  each read.
 mutant: local-reads
 cluster: {checkers: 4}
 arms:

@@ -1,10 +1,10 @@
 name: stateful-set-isolated
-title: A StatefulSet is updated while the node of one of its pods is cut off, and a user forces the pod away
+title: The node of a StatefulSet pod is cut off during an update, and a user force-deletes the pod
 explain: |
-  A pod of a StatefulSet has a name and data of its own, so there must never be two of it. Its node is cut off in the
-  middle of an update: nobody can tell whether the pod still runs. The controller waits for it, makes no second one, and
-  replaces no other pod. Then an impatient user forces the pod away. The controller makes it anew on another node, and
-  finishes the update in order. When the node comes back, it stops the old pod.
+  A StatefulSet pod has its own name and data, so it must never run twice. Its node is cut off in the middle of an
+  update, and the control plane cannot know whether the pod is still running. The controller waits: it creates no
+  replacement and updates no other pod. Then a user force-deletes the pod. The controller recreates it on another node
+  and finishes the update in order. When the node comes back, it stops the old pod.
 mutant: force-away
 limit: 3m
 arms:
@@ -25,7 +25,7 @@ arms:
         template:
           metadata: {labels: {app: db}}
           spec:
-            # Each node has one, as long as it can.
+            # Spread the pods across the nodes if possible.
             affinity:
               podAntiAffinity:
                 preferredDuringSchedulingIgnoredDuringExecution:
@@ -41,7 +41,7 @@ arms:
     when: {pods: {image: "luksa/kubia:v2", active: ">=1"}}
   - ctl: set image statefulset db db=luksa/kubia:v2
   - await: {pods: {labels: {app: db}, ready: "<=2"}}
-  - rest: 7s
+  - sleep: 7s
   - ctl: delete po --field-selector=spec.nodeName=node-1 -l app=db --force --grace-period=0
     exit: any
   - await: {rolledOut: {statefulSet: db, image: "luksa/kubia:v2"}}

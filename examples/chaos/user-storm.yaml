@@ -1,9 +1,9 @@
 name: user-storm
-title: Users change their minds again and again, and the leaders die in between
+title: Users change a Deployment repeatedly while the leaders are killed
 explain: |
-  A rollout is replaced by another, scaled while it is paused, undone and started again, while the leading
-  controller-manager and the leading apiserver are killed in between. Meanwhile several clients increment one counter
-  with conditional writes: no step may be lost. In the end the Deployment matches the last changes of its users.
+  A rollout is replaced by another, scaled while it is paused, undone and started again. In between, the leading
+  controller-manager and the leading apiserver are killed. Meanwhile, several clients increment one counter with
+  conditional writes, and no increment may be lost. At the end, the Deployment must match the users' last changes.
 mutant: no-conflicts
 cluster: {checkers: 2}
 arms:

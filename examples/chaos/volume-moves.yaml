@@ -1,9 +1,9 @@
 name: volume-moves
-title: A volume follows its pod to another node while the controller-manager dies, and one node has it at a time
+title: A ReadWriteOnce volume moves to another node while the controller-manager is killed
 explain: |
-  A Deployment keeps its data in a volume that one node at a time can have. Its update starts a pod on another node while
-  the old one still takes its leave. The new pod waits until the old node is done with the volume, although the leading
-  controller-manager dies meanwhile and its successor has to find out who has it.
+  A Deployment stores its data in a volume that only one node can use at a time. An update starts a pod on another node
+  while the old pod is still terminating. The new pod must wait until the old node has released the volume, even though
+  the leading controller-manager is killed in between and its successor has to find out which node holds the volume.
 mutant: share-volumes
 arms:
 - name: move

@@ -1,5 +1,5 @@
-//! A small server with a classic mistake: it fills a cache before it listens, and without a readiness probe it is sent
-//! requests meanwhile. With `MENDED=1` it listens first, so that early requests wait.
+//! A small server with a classic mistake: it fills a cache before it listens. Without a readiness probe, it receives
+//! requests during that time, and they fail. With `MENDED=1`, it listens first, so that early requests wait.
 
 use std::io::{BufRead, BufReader, Result, Write};
 use std::net::{TcpListener, TcpStream};
@@ -17,18 +17,18 @@ fn main() -> Result<()> {
     let body = format!("This is rust running in pod {}\n", variable("HOSTNAME"));
     thread::scope(|scope| {
         for stream in listener.incoming().flatten() {
-            scope.spawn(|| answer(stream, &body).inspect_err(|error| println!("a client is gone: {error}")));
+            scope.spawn(|| respond(stream, &body).inspect_err(|error| println!("a client is gone: {error}")));
         }
     });
     Ok(())
 }
 
-fn answer(mut stream: TcpStream, body: &str) -> Result<()> {
+fn respond(mut stream: TcpStream, body: &str) -> Result<()> {
     for line in BufReader::new(&stream).lines() {
         if line?.is_empty() {
             break;
         }
     }
-    let answer = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
-    stream.write_all(answer.as_bytes())
+    let response = format!("HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: {}\r\n\r\n{body}", body.len());
+    stream.write_all(response.as_bytes())
 }

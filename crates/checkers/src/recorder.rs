@@ -10,7 +10,7 @@ use parking_lot::{Mutex, MutexGuard};
 use squall_api::author::{Author, election};
 use squall_api::{Kind, Object};
 use squall_client::{Client, Error, Journal};
-use squall_process::journal::{Change as Written, Player, Step, Value};
+use squall_process::journal::{Change as JournalChange, Player, Step, Value};
 use squall_referee::history::{Change, Fate, History, Subject, World};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -106,8 +106,8 @@ impl Recorded {
         Ok(())
     }
 
-    fn note(&mut self, written: Written, at: Duration) -> Result<(), squall_api::Error> {
-        let Written { revision, key, previous, value, author } = written;
+    fn note(&mut self, written: JournalChange, at: Duration) -> Result<(), squall_api::Error> {
+        let JournalChange { revision, key, previous, value, author } = written;
         let fate = if value.is_some() { Fate::Stored } else { Fate::Removed };
         let Some(value) = value.or(previous) else { return Ok(()) };
         let found = subject(&key, &value, revision)?;
@@ -268,7 +268,7 @@ mod tests {
         uid.clone_into(&mut pod.metadata.uid);
         let bytes = Object::from(pod).encode().into();
         let value = Some(Value { bytes, create_revision: revision, mod_revision: revision });
-        Step::Changed(Box::new(Written {
+        Step::Changed(Box::new(JournalChange {
             revision,
             key: format!("pods/a/{uid}").into(),
             previous: None,

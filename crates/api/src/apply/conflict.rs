@@ -1,4 +1,4 @@
-//! Conflicts of an apply with other managers.
+//! Conflicts between an apply and other field managers.
 
 use squall_proto::meta::v1::{StatusCause, StatusDetails};
 
@@ -7,23 +7,23 @@ use crate::error::{Error, Reason};
 /// A field that another manager owns with a different value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Conflict {
-    /// The manager, as messages name it: `"kubectl" using apps/v1`.
+    /// The manager as shown in messages, such as `"kubectl" using apps/v1`.
     pub manager: String,
-    /// The path of the field: `.spec.replicas`.
+    /// The path of the field, such as `.spec.replicas`.
     pub path: String,
 }
 
-/// The treatment of fields that other managers own with different values.
+/// What an apply does with fields that other managers own with different values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OnConflict {
-    /// The apply is refused.
+    /// The apply is rejected.
     Refuse,
-    /// The apply takes them over (`force`).
+    /// The apply takes ownership of the fields (`force`).
     TakeOver,
 }
 
 impl OnConflict {
-    /// Reads the API's parameter `force`.
+    /// Converts the API's `force` parameter.
     #[must_use]
     pub const fn of(force: bool) -> Self {
         if force { Self::TakeOver } else { Self::Refuse }
@@ -31,7 +31,7 @@ impl OnConflict {
 }
 
 impl Error {
-    /// Applying would change fields that other managers own.
+    /// Returns the error for an apply that would change fields owned by other managers.
     #[must_use]
     pub fn apply_conflict(conflicts: &[Conflict]) -> Self {
         let causes = conflicts.iter().map(|conflict| StatusCause {

@@ -1,22 +1,23 @@
-//! The entries of `metadata.managedFields`: who owns which fields. Kubernetes: `managedfields/internal`.
+//! Reads and writes the entries of `metadata.managedFields`, which record who owns which fields. The Kubernetes
+//! equivalent is `managedfields/internal`.
 
 use serde_json::Value;
 use squall_proto::meta::v1::{FieldsV1, ManagedFieldsEntry, Time};
 
 use super::fields::Fields;
 
-/// The number of managers that do not apply and are kept apart. What the oldest of more own has one owner together.
+/// The maximum number of `Update` entries. Beyond it, the oldest entries are merged into one.
 const MAX_UPDATERS: usize = 10;
-/// The name of that owner.
+/// The manager name of the merged entry.
 const ANCIENT: &str = "ancient-changes";
 const FORMAT: &str = "FieldsV1";
 
-/// How a manager came to own fields.
+/// The operation by which a manager took ownership of fields.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Operation {
-    /// By applying a configuration.
+    /// A server-side apply.
     Apply,
-    /// By any other write.
+    /// Any other write.
     Update,
 }
 
@@ -29,26 +30,26 @@ impl Operation {
     }
 }
 
-/// The manager that writes, and the time of the write.
+/// The field manager of a write, and the time of the write.
 #[derive(Debug, Clone, Copy)]
 pub struct Manager<'a> {
-    /// The name of the manager; empty if the written fields get no owner.
+    /// The name of the manager. If empty, the written fields get no owner.
     pub name: &'a str,
-    /// The subresource that is written; empty for the object itself.
+    /// The subresource that is written, or an empty string for the object itself.
     pub subresource: &'a str,
     /// The time of the write.
     pub now: Time,
 }
 
 impl Manager<'_> {
-    /// Returns the time of an entry in whole seconds, as in JSON. Otherwise a patch without changes would change the
-    /// time, because patches go through JSON.
+    /// Returns the time for an entry, truncated to whole seconds as in JSON. Patches go through JSON, so a more precise
+    /// time would make a no-op patch change the entry.
     pub(super) fn stamp(&self) -> Time {
         Time { nanos: 0, ..self.now }
     }
 }
 
-/// An entry, with its fields.
+/// A `managedFields` entry with its parsed fields.
 #[derive(Debug, Clone)]
 pub(super) struct Owner {
     pub(super) entry: ManagedFieldsEntry,
@@ -56,7 +57,7 @@ pub(super) struct Owner {
 }
 
 impl Owner {
-    /// Creates an owner without fields. It has a time once it has changed something.
+    /// Creates an owner without fields. Its time is set once it changes something.
     pub(super) fn new(manager: &Manager<'_>, operation: Operation, api_version: String) -> Self {
         let entry = ManagedFieldsEntry {
             manager: manager.name.to_owned(),
@@ -68,7 +69,7 @@ impl Owner {
         Self { entry, fields: Fields::default() }
     }
 
-    /// Whether it is this manager. One that applies is the same in each version.
+    /// Returns whether this entry belongs to `manager`. An `Apply` entry matches regardless of the API version.
     pub(super) fn is(&self, manager: &Manager<'_>, operation: Operation, api_version: &str) -> bool {
         self.entry.manager == manager.name
             && self.entry.operation == operation.as_str()
@@ -76,7 +77,7 @@ impl Owner {
             && (operation == Operation::Apply || self.entry.api_version == api_version)
     }
 
-    /// Formats the manager for a conflict, like Kubernetes.
+    /// Formats the manager for a conflict message, as Kubernetes does.
     pub(super) fn shown(&self) -> String {
         let entry = &self.entry;
         let mut text = format!("{:?}", entry.manager);
@@ -94,8 +95,10 @@ impl Owner {
     }
 }
 
-/// Returns the entries that a write begins with. A request that has none, or unreadable ones, keeps those of the stored
-/// object; so does one about a part of it. An empty list, or one with an empty entry, forgets all owners.
+/// Returns the entries that a write starts from.
+///
+/// The stored entries are kept if the request has no entries, has invalid ones, or is for a subresource. A list with a
+/// single empty entry clears all owners.
 pub(super) fn starting(
     stored: &[ManagedFieldsEntry],
     requested: Vec<ManagedFieldsEntry>,
@@ -108,7 +111,7 @@ pub(super) fn starting(
     }
 }
 
-/// Reads entries. Returns `None` if one of them is none.
+/// Parses entries. Returns `None` if any entry is invalid.
 pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
     let owner = |entry: &ManagedFieldsEntry| {
         let is_known = [Operation::Apply, Operation::Update].iter().any(|known| known.as_str() == entry.operation);
@@ -122,7 +125,7 @@ pub(super) fn read(entries: &[ManagedFieldsEntry]) -> Option<Vec<Owner>> {
     entries.iter().map(owner).collect()
 }
 
-/// Returns the entries of those who own something, in their order: who applies comes first, and then who came first.
+/// Returns the entries of the owners that have fields: `Apply` entries first, then oldest first.
 pub(super) fn write(mut owners: Vec<Owner>) -> Vec<ManagedFieldsEntry> {
     owners.retain(|owner| !owner.fields.is_empty());
     owners.sort_by_cached_key(|owner| (owner.entry.operation.clone(), age(owner)));
@@ -139,7 +142,7 @@ fn age(owner: &Owner) -> (i64, String, String, String) {
     (owner.seconds(), entry.manager.clone(), entry.api_version.clone(), entry.subresource.clone())
 }
 
-/// Joins the oldest owners that do not apply until there are few enough.
+/// Merges the oldest `Update` entries until at most [`MAX_UPDATERS`] remain.
 pub(super) fn capped(owners: Vec<Owner>) -> Vec<Owner> {
     let is_updater = |owner: &Owner| owner.entry.operation == Operation::Update.as_str() && !owner.fields.is_empty();
     let mut surplus = owners.iter().filter(|owner| is_updater(owner)).count().saturating_sub(MAX_UPDATERS);

@@ -1,17 +1,17 @@
-//! A set of fields, and its JSON form (`FieldsV1`): `{"f:spec":{"f:replicas":{}}}`.
+//! A set of fields and its JSON form, `FieldsV1`, such as `{"f:spec":{"f:replicas":{}}}`.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-/// One step of a path.
+/// One element of a field path.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Element {
     /// A field of an object, or a key of a map.
     Field(String),
-    /// An element of a list, by its keys (JSON text).
+    /// A list item, identified by its keys as JSON text.
     Key(String),
-    /// An element of a list, by its value (JSON text).
+    /// A list item, identified by its value as JSON text.
     Value(String),
 }
 
@@ -33,7 +33,7 @@ impl Element {
         }
     }
 
-    /// Formats the step for a message: `.name`, `[name="a"]`, `[="a"]`.
+    /// Formats the element for a message, such as `.name`, `[name="a"]` or `[="a"]`.
     pub(super) fn shown(&self) -> String {
         match self {
             Self::Field(name) => format!(".{name}"),
@@ -47,16 +47,16 @@ impl Element {
     }
 }
 
-/// A set of fields of an object, as a tree of steps.
+/// A set of fields of an object, stored as a tree of path elements.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Fields {
-    /// The field at this place belongs to the set.
+    /// Whether the field at this node is in the set.
     pub(super) member: bool,
     pub(super) children: BTreeMap<Element, Self>,
 }
 
 impl Fields {
-    /// Returns a set with only the place itself.
+    /// Returns a set that contains only its root.
     pub(super) fn leaf() -> Self {
         Self { member: true, children: BTreeMap::new() }
     }
@@ -65,12 +65,12 @@ impl Fields {
         !self.member && self.children.values().all(Self::is_empty)
     }
 
-    /// The set under a step; `None` if there is nothing in it.
+    /// Returns the subset under `element`, or `None` if it is empty.
     pub(super) fn child(&self, element: &Element) -> Option<&Self> {
         self.children.get(element).filter(|set| !set.is_empty())
     }
 
-    /// Adds a set under a step; ignores an empty set.
+    /// Adds `set` under `element`. An empty set is ignored.
     pub(super) fn put(&mut self, element: Element, set: Self) {
         if !set.is_empty() {
             let merged = self.children.remove(&element).unwrap_or_default().union(&set);
@@ -109,7 +109,7 @@ impl Fields {
         both
     }
 
-    /// Returns the paths of the fields, as messages name them: `.spec.replicas`.
+    /// Returns the paths of all fields as shown in messages, such as `.spec.replicas`.
     pub(super) fn paths(&self) -> Vec<String> {
         let mut paths = Vec::new();
         self.collect(&mut String::new(), &mut paths);

@@ -1,4 +1,4 @@
-//! How a field is owned: as a whole, field by field, or element by element. The schema decides.
+//! Determines from the schema how a field is owned: atomically, field by field, or item by item.
 
 use serde_json::{Map, Value};
 use squall_proto::schema::{Field, Kind as Type, MESSAGES, Message, Shape};
@@ -10,29 +10,29 @@ use crate::structural::{self, Parts};
 /// The schema of an object.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Schema<'a> {
-    /// There is none.
+    /// The object has no schema.
     None,
-    /// That of a built-in message.
+    /// The schema of a built-in message.
     Message(&'static Message),
-    /// That of a custom resource, whose metadata has the schema of all metadata.
+    /// The schema of a custom resource, whose `metadata` has the standard schema.
     Resource(&'a structural::Schema),
-    /// That of an object within a custom resource.
+    /// The schema of an object within a custom resource.
     Custom(&'a structural::Schema),
 }
 
 /// The schema of a field.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum FieldSchema<'a> {
-    /// The schema of the object does not know the field.
+    /// The field is not in the object's schema.
     Unknown,
-    /// That of a field of a message.
+    /// A field of a built-in message.
     Field(&'static Field),
-    /// That of a field of a custom kind.
+    /// A field of a custom resource.
     Custom(&'a structural::Schema),
 }
 
 impl<'a> Schema<'a> {
-    /// Returns the schema of objects of a kind; the version is that of a custom one.
+    /// Returns the schema of a kind. `version` is set for a custom kind.
     pub(super) fn of(kind: Kind, version: Option<&'a Version>) -> Self {
         match version {
             Some(version) => Self::Resource(version.schema()),
@@ -44,7 +44,7 @@ impl<'a> Schema<'a> {
         if schema.is_resource() { Self::Resource(schema) } else { Self::Custom(schema) }
     }
 
-    /// Whether the fields of the object have a schema.
+    /// Returns whether the object has a schema.
     pub(super) fn is_some(self) -> bool {
         !matches!(self, Self::None)
     }
@@ -65,7 +65,7 @@ impl<'a> Schema<'a> {
         }
     }
 
-    /// Returns the default of a field.
+    /// Returns the default value of a field.
     fn default(self, name: &str) -> Option<&'a Value> {
         match self.field(name) {
             FieldSchema::Custom(field) => field.default_value(),
@@ -77,20 +77,20 @@ impl<'a> Schema<'a> {
 /// How a value is owned.
 #[derive(Debug, Clone)]
 pub(super) enum Form<'a> {
-    /// As a whole.
+    /// Atomically.
     Whole,
-    /// Field by field; the schema defines the fields.
+    /// Field by field, as the schema defines them.
     Fields(Schema<'a>),
-    /// Key by key; each value is owned field by field if it has a schema, otherwise as a whole.
+    /// A map, key by key. Each value is owned field by field if it has a schema, and atomically otherwise.
     Keys(Schema<'a>),
-    /// A list, element by element; these keys identify the elements.
+    /// An associative list, item by item. The keys identify the items.
     Elements(Vec<&'a str>, Schema<'a>),
-    /// A list, value by value.
+    /// A set, value by value.
     Values,
 }
 
 impl<'a> Form<'a> {
-    /// Returns the form of a field. If the schema does not know the field, its value decides.
+    /// Returns the form of a field. For a field that is not in the schema, the value determines the form.
     pub(super) fn of(field: FieldSchema<'a>, value: &Value) -> Self {
         match field {
             FieldSchema::Unknown if value.is_object() => Self::Keys(Schema::None),
@@ -130,7 +130,7 @@ impl<'a> Form<'a> {
     }
 }
 
-/// Returns the default of a key. Kubernetes: `protocol` is the only key of built-in lists that has one.
+/// Returns the default value of a list key. In Kubernetes, `protocol` is the only key of a built-in list that has one.
 fn default_of(key: &str, schema: Schema<'_>) -> Option<Value> {
     match schema {
         Schema::Custom(_) | Schema::Resource(_) => schema.default(key).cloned(),
@@ -138,7 +138,7 @@ fn default_of(key: &str, schema: Schema<'_>) -> Option<Value> {
     }
 }
 
-/// Returns the step to an element of a list whose elements are identified by keys.
+/// Returns the path element for an item of an associative list.
 pub(super) fn element_of(keys: &[&str], schema: Schema<'_>, item: &Value) -> Element {
     let mut named = Map::new();
     for key in keys {
@@ -150,12 +150,12 @@ pub(super) fn element_of(keys: &[&str], schema: Schema<'_>, item: &Value) -> Ele
     Element::Key(Value::Object(named).to_string())
 }
 
-/// Whether an element has this key, or the key has a default.
+/// Returns whether `item` has `key`, or the key has a default.
 pub(super) fn has_key(item: &Map<String, Value>, schema: Schema<'_>, key: &str) -> bool {
     item.get(key).is_some_and(|value| !value.is_null()) || default_of(key, schema).is_some()
 }
 
-/// Returns the step to a value of a list.
+/// Returns the path element for an item of a set.
 pub(super) fn value_of(item: &Value) -> Element {
     Element::Value(item.to_string())
 }
@@ -190,7 +190,7 @@ mod tests {
         Definition::of(&definition, 7).unwrap().version("v1").unwrap().clone()
     }
 
-    /// Applies the specs of two managers one after the other.
+    /// Applies the specs of two managers in sequence.
     fn both(first: Value, second: Value) -> Result<Value, Vec<String>> {
         let version = version();
         let object = |json: Value| {

@@ -1,5 +1,7 @@
-//! From client-side to server-side apply (Kubernetes: `lastAppliedManager`, `lastAppliedUpdater`): kubectl's older way keeps
-//! its last configuration in an annotation, and is no other manager for kubectl.
+//! Migration from client-side to server-side apply (`lastAppliedManager` and `lastAppliedUpdater` in Kubernetes).
+//!
+//! Client-side apply stores its last configuration in an annotation. The `kubectl` manager may take over those fields
+//! without a conflict.
 
 use serde_json::{Map, Value};
 
@@ -12,13 +14,13 @@ use crate::kinds::Object;
 
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
 
-/// Whether a manager continues what the annotation says.
+/// Returns whether `manager` takes over from the last-applied annotation.
 fn continues(manager: &Manager<'_>) -> bool {
     manager.name == "kubectl" && manager.subresource != "scale"
 }
 
-/// Returns the fields that a manager may change whoever owns them: it has applied them by the older way, and they are as
-/// it left them. `stripped` removes what nobody owns.
+/// Returns the fields that `manager` may change regardless of their owners: those in the last-applied annotation whose
+/// values have not changed since. `stripped` removes the fields that cannot be owned.
 pub(super) fn own_before(
     live: &Object,
     before: &Map<String, Value>,
@@ -32,12 +34,12 @@ pub(super) fn own_before(
         return Fields::default();
     }
     let last = stripped(last);
-    // The rest of the object is new beside the configuration, and in no conflict with it.
+    // The other fields of the object also show up as changed, but they are not in the configuration.
     let changed = difference(&last, before, schema);
     fields_of(&last, schema).without(&changed.set).without(&changed.removed)
 }
 
-/// Brings the annotation of an applied object up to date, for those who still apply by the older way.
+/// Updates the last-applied annotation of an applied object, for clients that still use client-side apply.
 pub(super) fn keep(object: &mut Value, config: &Value, manager: &Manager<'_>) {
     let annotations = object.pointer_mut("/metadata/annotations").and_then(Value::as_object_mut);
     let Some(annotations) = annotations.filter(|_| continues(manager)) else { return };

@@ -1,4 +1,4 @@
-//! Merges a configuration into a document, and removes fields from one.
+//! Merges a configuration into a document, and removes fields from a document.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,7 +8,7 @@ use super::fields::{Element, Fields};
 use super::form::{FieldSchema, Form, Schema, element_of, value_of};
 use super::order::{self, Item};
 
-/// Merges a configuration into an object; the rest of the object stays.
+/// Merges a configuration into an object. The object's other fields are unchanged.
 pub(super) fn merge(object: &mut Map<String, Value>, config: &Map<String, Value>, schema: Schema<'_>) {
     for (name, value) in config {
         let field = schema.field(name);
@@ -52,7 +52,7 @@ fn merge_in(old: &mut Value, new: &Value, field: FieldSchema<'_>) {
     }
 }
 
-/// Merges two lists by the steps to their items.
+/// Merges two lists, matching their items by path element.
 fn merge_list(
     old: &[Value],
     new: &[Value],
@@ -69,8 +69,10 @@ fn merge_list(
     order::merged(&before, &after).into_iter().map(value).collect()
 }
 
-/// Removes the fields in `gone` from an object. An object in which nobody keeps a field goes as a whole, with the defaults
-/// in it (Kubernetes: structured-merge-diff prunes so). One with lists or maps stays: they may be older than all owners.
+/// Removes the fields in `removed` from an object.
+///
+/// As in structured-merge-diff, a nested object without any field in `retained` is removed entirely, including its
+/// defaults. The exception is an object with non-empty lists or maps, which may predate all owners.
 pub(super) fn remove(object: &mut Map<String, Value>, gone: &Fields, kept: &Fields, schema: Schema<'_>) {
     for (element, set) in gone.children.iter().filter(|(_, set)| !set.is_empty()) {
         let Element::Field(name) = element else { continue };
@@ -84,7 +86,7 @@ pub(super) fn remove(object: &mut Map<String, Value>, gone: &Fields, kept: &Fiel
     }
 }
 
-/// Whether a value has nothing but simple fields, as defaults have. A list or a map with something in it is more.
+/// Returns whether a value has only scalar fields, as defaults do, and no non-empty lists or maps.
 fn is_plain(value: &Value, field: FieldSchema<'_>) -> bool {
     match (Form::of(field, value), value) {
         (Form::Fields(schema), Value::Object(object)) => {

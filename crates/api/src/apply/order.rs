@@ -1,5 +1,5 @@
-//! The order of a merged list (Kubernetes: structured-merge-diff, `visitListItems`): what both lists have comes in the
-//! order of the applied one, and the rest stays near its neighbours.
+//! Orders a merged list, like `visitListItems` in structured-merge-diff. Items in both lists follow the order of the
+//! applied list, and the other items stay near their neighbors.
 
 use std::collections::BTreeSet;
 
@@ -9,9 +9,9 @@ use crate::counts::tally;
 /// An item of a merged list.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Item {
-    /// The item at this place of the old list, which the applied one lacks.
+    /// The item at this index of the old list, which is not in the applied list.
     Old(usize),
-    /// The item at this place of the applied list.
+    /// The item at this index of the applied list.
     New(usize),
 }
 
@@ -31,7 +31,7 @@ pub(super) fn merged(old: &[Element], new: &[Element]) -> Vec<Item> {
                 next_shared = shared.next();
                 continue;
             }
-            // It is in both lists, and its turn has not come.
+            // The item is in both lists, but comes later in the applied list.
             if in_new.contains(one) && next_shared.is_some_and(|next| next != one) {
                 left = left.saturating_add(1);
                 continue;
@@ -59,7 +59,7 @@ pub(super) fn merged(old: &[Element], new: &[Element]) -> Vec<Item> {
     items
 }
 
-/// The steps that occur more than once.
+/// Returns the path elements that occur more than once.
 pub(super) fn repeated(elements: impl Iterator<Item = Element>) -> Vec<Element> {
     tally(elements).into_iter().filter(|(_, count)| *count > 1).map(|(element, _)| element).collect()
 }

@@ -1,4 +1,4 @@
-//! Tracks which manager owns which fields (`metadata.managedFields`), and how each write changes that.
+//! Tracks which manager owns which fields in `metadata.managedFields`, and updates the ownership on each write.
 
 use serde_json::{Map, Value, json};
 use squall_proto::meta::v1::ManagedFieldsEntry;
@@ -12,7 +12,7 @@ use super::merge::{merge, remove};
 use super::walk::{difference, fields_of};
 use crate::kinds::{Kind, Object};
 
-/// Converts an object to JSON without the fields that nobody can own.
+/// Converts an object to JSON without the fields that cannot be owned.
 fn owned_part(object: &Object) -> Map<String, Value> {
     match object.to_json() {
         Value::Object(mut json) => {
@@ -23,7 +23,7 @@ fn owned_part(object: &Object) -> Map<String, Value> {
     }
 }
 
-/// Some fields are null in JSON when they are not set. Nobody owns that.
+/// Removes null fields. Some unset fields serialize as null, and they have no owner.
 fn drop_nulls(fields: &mut Map<String, Value>) {
     fields.retain(|_, value| match value {
         Value::Null => false,
@@ -35,7 +35,7 @@ fn drop_nulls(fields: &mut Map<String, Value>) {
     });
 }
 
-/// Removes the fields that belong to the server, whoever writes them (as in Kubernetes).
+/// Removes the server-managed fields, which have no owner in Kubernetes.
 fn stripped(mut json: Map<String, Value>) -> Map<String, Value> {
     for field in ["apiVersion", "kind"] {
         json.remove(field);
@@ -62,7 +62,8 @@ fn stripped(mut json: Map<String, Value>) -> Map<String, Value> {
     json
 }
 
-/// Removes the part that a write to this resource does not take, so that nobody owns it (Kubernetes: reset fields).
+/// Removes the fields that a write to this resource or subresource ignores, so that they get no owner. Kubernetes calls
+/// them reset fields.
 fn taken(mut config: Map<String, Value>, kind: Kind, subresource: &str) -> Map<String, Value> {
     let has_status = kind.has_part("status");
     match subresource {
@@ -83,8 +84,9 @@ fn taken(mut config: Map<String, Value>, kind: Kind, subresource: &str) -> Map<S
     config
 }
 
-/// Records a write that was not an apply: the manager becomes the only owner of the fields that it has changed. An object
-/// that exists without owners stays so until somebody applies to it.
+/// Records a write that was not an apply: the manager becomes the only owner of the fields that it changed.
+///
+/// An existing object without `managedFields` is not tracked until its first apply.
 pub fn updated(old: Option<&Object>, new: &mut Object, manager: &Manager<'_>) {
     let requested = std::mem::take(&mut new.meta_mut().managed_fields);
     let stored = old.map(|old| old.meta().managed_fields.as_slice()).unwrap_or_default();
@@ -120,8 +122,8 @@ pub fn updated(old: Option<&Object>, new: &mut Object, manager: &Manager<'_>) {
     new.meta_mut().managed_fields = write(capped(owners));
 }
 
-/// Applies a configuration to an object. Returns the JSON of the object with the new `managedFields`, or the conflicts
-/// with other managers.
+/// Applies a configuration to an object. Returns the object's JSON with the new `managedFields`, or the conflicts with
+/// other managers.
 pub fn applied(
     live: &Object,
     config: &Value,
@@ -162,7 +164,7 @@ pub fn applied(
         own.map_or_else(|| Owner::new(manager, Operation::Apply, api_version.clone()), |own| owners.remove(own));
     owner.fields = wanted;
     owner.entry.api_version = api_version;
-    // Kubernetes: who changes nothing leaves no time.
+    // As in Kubernetes, an apply that changes nothing does not update the time.
     if merged != before {
         owner.entry.time = Some(manager.stamp());
     }
@@ -172,7 +174,8 @@ pub fn applied(
     Ok(object)
 }
 
-/// Kubernetes: an object that nobody was written down for belongs, as it is, to `before-first-apply`.
+/// Returns the `before-first-apply` owner, which Kubernetes assigns to all fields of an existing object without
+/// `managedFields`.
 fn before_first(live: &Object, before: &Map<String, Value>, manager: &Manager<'_>) -> Option<Owner> {
     let (meta, kind) = (live.meta(), live.kind());
     let exists = !meta.uid.is_empty() && meta.managed_fields.is_empty();
@@ -193,7 +196,7 @@ fn conflicts(owners: &[Owner], changed: &Fields, is_other: impl Fn(usize) -> boo
         .collect()
 }
 
-/// Adds the fields that nobody can own, and the new entries.
+/// Returns the merged object with the server-managed fields restored and the new `managedFields`.
 fn with_books(live: &Object, merged: Map<String, Value>, entries: &[ManagedFieldsEntry]) -> Value {
     let mut json = live.to_json();
     let kept = json.get("metadata").cloned().unwrap_or_else(|| json!({}));
@@ -268,7 +271,7 @@ mod tests {
         assert_eq!(images, ["i:2", "j:1"]);
     }
 
-    /// The first containers of a Deployment, as JSON.
+    /// Returns the containers of a Deployment as JSON.
     fn containers(object: &Object) -> Value {
         object.to_json()["spec"]["template"]["spec"]["containers"].clone()
     }
@@ -286,8 +289,8 @@ mod tests {
         let other = probe(json!({"httpGet": {"path": "/", "port": 80}}));
         let switched = apply(&live, "one", other, OnConflict::Refuse).unwrap();
         assert_eq!(containers(&switched)[0]["readinessProbe"].get("tcpSocket"), None);
-        assert_eq!(containers(&switched)[0]["readinessProbe"]["periodSeconds"], 10, "nobody gave the probe up");
-        // Another manager owns a part of the probe: the probe stays, without the part that was given up.
+        assert_eq!(containers(&switched)[0]["readinessProbe"]["periodSeconds"], 10, "the probe is still applied");
+        // Another manager owns part of the probe, so only the released part is removed.
         let part = probe(json!({"periodSeconds": 7}));
         let shared = apply(&live, "two", part, OnConflict::TakeOver).unwrap();
         let kept = apply(&shared, "one", none, OnConflict::Refuse).unwrap();
@@ -399,7 +402,7 @@ mod tests {
         assert_eq!(deployment(&relaxed).spec.replicas, Some(7), "the first manager no longer owns it");
     }
 
-    /// kubectl's older apply is another manager, and its annotation says what it left as it is.
+    /// Client-side apply has its own manager. Its annotation shows which fields are unchanged since that apply.
     #[test]
     fn kubectl_goes_on_from_its_older_apply() {
         const LAST: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -413,7 +416,7 @@ mod tests {
         assert_eq!(deployment(&taken).spec.replicas, Some(5));
         let last: Value = serde_json::from_str(&taken.meta().annotations[LAST]).unwrap();
         assert_eq!((&last["spec"]["replicas"], last["metadata"].get("annotations")), (&json!(5), None));
-        // Somebody else has changed it since.
+        // Another manager has changed the field since.
         let mut scaled = deployment(&live);
         scaled.spec.replicas = Some(7);
         let mut scaled = Object::from(scaled);

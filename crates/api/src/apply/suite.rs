@@ -1,4 +1,4 @@
-//! The published behavior of structured merge, for each way in which a field is owned: each shape goes through each story.
+//! Tests the documented behavior of server-side apply: every ownership [`Shape`] is run through every test case.
 
 use serde_json::{Value, json};
 use squall_proto::meta::v1::Time;
@@ -6,16 +6,16 @@ use squall_proto::meta::v1::Time;
 use super::{Conflict, Manager, OnConflict, applied, updated};
 use crate::kinds::{Kind, Object};
 
-/// A field, two values of it, and where it is.
+/// A field, its location, and two values for it.
 struct Shape {
     name: &'static str,
     kind: Kind,
-    /// Configurations that differ in the value of the field only.
+    /// Two configurations that differ only in the value of the field.
     one: Value,
     other: Value,
-    /// The field in an object.
+    /// The JSON pointer to the field.
     pointer: &'static str,
-    /// The field as a conflict shows it.
+    /// The field's path in a conflict message.
     path: &'static str,
 }
 
@@ -35,12 +35,12 @@ fn container_shape(name: &'static str, places: [&'static str; 2], values: [Value
     shape(name, places, values.map(|field| in_container(&field)))
 }
 
-/// The ways in which a field is owned: leaf, key of a map, field of an element, atomic map, struct and list.
+/// Returns a field for each kind of ownership: leaf, map key, field of a list item, and atomic map, struct and list.
 fn shapes() -> Vec<Shape> {
     [granular(), atomic(), in_elements(), of_other_kinds()].into_iter().flatten().collect()
 }
 
-/// Fields that are owned one by one.
+/// Returns fields that are owned individually.
 fn granular() -> Vec<Shape> {
     vec![
         shape(
@@ -77,7 +77,7 @@ fn granular() -> Vec<Shape> {
     ]
 }
 
-/// Fields that are owned as a whole.
+/// Returns fields that are owned atomically.
 fn atomic() -> Vec<Shape> {
     vec![
         shape(
@@ -112,7 +112,7 @@ fn atomic() -> Vec<Shape> {
     ]
 }
 
-/// Fields in the elements of a list that are identified by keys.
+/// Returns fields in the items of associative lists.
 fn in_elements() -> Vec<Shape> {
     vec![
         container_shape(
@@ -170,7 +170,7 @@ fn of_other_kinds() -> Vec<Shape> {
     ]
 }
 
-/// An object on its way through a story.
+/// The object under test and the shape of its field.
 #[derive(Clone)]
 struct Play<'a> {
     shape: &'a Shape,
@@ -194,7 +194,7 @@ impl<'a> Play<'a> {
 
     fn apply(&self, name: &str, config: &Value) -> Self {
         self.tried(name, config, OnConflict::Refuse).unwrap_or_else(|conflicts| {
-            panic!("{}: {name} meets {conflicts:?}", self.shape.name);
+            panic!("{}: {name} has conflicts {conflicts:?}", self.shape.name);
         })
     }
 
@@ -202,13 +202,13 @@ impl<'a> Play<'a> {
         self.tried(name, config, OnConflict::TakeOver).unwrap()
     }
 
-    /// The paths at which an apply meets other managers.
+    /// Returns the manager and path of each conflict that an apply would have.
     fn conflicts(&self, name: &str, config: &Value) -> Vec<(String, String)> {
         let conflicts = self.tried(name, config, OnConflict::Refuse).err().unwrap_or_default();
         conflicts.into_iter().map(|conflict| (conflict.manager, conflict.path)).collect()
     }
 
-    /// A write that is no apply: `change` gets the JSON of the object.
+    /// Performs an update. `change` modifies the JSON of the object.
     fn update(&self, name: &str, change: impl FnOnce(&mut Value)) -> Self {
         let mut json = self.live.to_json();
         change(&mut json);
@@ -233,7 +233,7 @@ impl Shape {
         config.pointer(self.pointer).cloned()
     }
 
-    /// Sets the field as the other configuration has it.
+    /// Sets the field to its value in the `other` configuration.
     fn set_other(&self, json: &mut Value) {
         *json.pointer_mut(self.pointer).unwrap() = self.at(&self.other).unwrap();
     }
@@ -247,19 +247,19 @@ impl Shape {
 type Story = (&'static str, fn(&Shape));
 
 const STORIES: [Story; 14] = [
-    ("what is applied is there, and owned", |shape| {
+    ("an applied field is set and owned", |shape| {
         let play = Play::of(shape).apply("one", &shape.one);
         assert_eq!((play.value(), play.owners()), (shape.at(&shape.one), vec!["one"]));
     }),
-    ("the same again changes nothing", |shape| {
+    ("reapplying changes nothing", |shape| {
         let play = Play::of(shape).apply("one", &shape.one);
         assert_eq!(play.apply("one", &shape.one).live, play.live);
     }),
-    ("its owner changes it freely", |shape| {
+    ("the owner can change the field", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).apply("one", &shape.other);
         assert_eq!((play.value(), play.owners()), (shape.at(&shape.other), vec!["one"]));
     }),
-    ("what its only owner gives up goes", |shape| {
+    ("a field released by its only owner is removed", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).apply("one", &json!({}));
         assert_eq!((play.value(), play.owners()), (None, vec![]));
     }),
@@ -267,11 +267,11 @@ const STORIES: [Story; 14] = [
         let play = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one);
         assert_eq!((play.value(), play.owners()), (shape.at(&shape.one), vec!["one", "two"]));
     }),
-    ("what is shared stays when one owner gives it up", |shape| {
+    ("a shared field stays when one owner releases it", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one).apply("one", &json!({}));
         assert_eq!((play.value(), play.owners()), (shape.at(&shape.one), vec!["two"]));
     }),
-    ("what all its owners give up goes", |shape| {
+    ("a field released by all owners is removed", |shape| {
         let shared = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one);
         let play = shared.apply("one", &json!({})).apply("two", &json!({}));
         assert_eq!((play.value(), play.owners()), (None, vec![]));
@@ -280,36 +280,36 @@ const STORIES: [Story; 14] = [
         let play = Play::of(shape).apply("one", &shape.one);
         assert_eq!(play.conflicts("two", &shape.other), [("\"one\"".to_owned(), shape.path.to_owned())]);
     }),
-    ("another value of what is shared conflicts with each owner", |shape| {
+    ("another value for a shared field conflicts with each owner", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).apply("two", &shape.one);
         let met: Vec<String> = play.conflicts("three", &shape.other).into_iter().map(|(owner, _)| owner).collect();
         assert_eq!(met, ["\"one\"", "\"two\""]);
     }),
-    ("force takes it over, and its old owner meets the new one", |shape| {
+    ("force takes ownership, and the old owner then conflicts", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).force("two", &shape.other);
         assert_eq!(play.value(), shape.at(&shape.other));
         assert_eq!(play.conflicts("one", &shape.one), [("\"two\"".to_owned(), shape.path.to_owned())]);
     }),
-    ("its old owner gives up what was taken over, and it stays", |shape| {
+    ("a field stays when its former owner releases it", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).force("two", &shape.other).apply("one", &json!({}));
         assert_eq!(play.value(), shape.at(&shape.other));
     }),
-    ("an update takes over what it changes", |shape| {
+    ("an update takes ownership of the fields that it changes", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).update("hand", |json| shape.set_other(json));
         let met = play.conflicts("one", &shape.one);
         assert_eq!((met.len(), &met[0].1), (1, &shape.path.to_owned()));
         assert!(met[0].0.starts_with("\"hand\" using "), "{met:?}");
-        // Kubernetes: who creates an element by applying it can give it up, whatever an update has changed in it.
+        // In Kubernetes, the manager that applied a list item can remove it, even if an update has changed its fields.
         let is_in_an_element = shape.pointer.contains("/0/");
         let left = shape.at(&shape.other).filter(|_| !is_in_an_element);
         assert_eq!(play.apply("one", &json!({})).value(), left, "the update owns it");
     }),
-    ("an update that removes it leaves it to nobody", |shape| {
+    ("a field removed by an update has no owner", |shape| {
         let play = Play::of(shape).apply("one", &shape.one).update("hand", |json| shape.remove(json));
         assert_eq!(play.value(), None);
         assert_eq!(play.apply("two", &shape.other).value(), shape.at(&shape.other), "no conflict");
     }),
-    ("what was there before anyone was written down belongs to those who came before", |shape| {
+    ("an untracked field belongs to before-first-apply", |shape| {
         let mut json = shape.one.clone();
         json["metadata"]["name"] = "x".into();
         json["metadata"]["uid"] = "u".into();
@@ -335,7 +335,7 @@ fn each_shape_goes_through_each_story() {
     }
 }
 
-/// A set has no values that could differ: each manager owns its own elements.
+/// Set items have no values that could differ, so each manager owns its own items.
 #[test]
 fn a_set_is_owned_element_by_element() {
     let shape = shape("finalizers", ["/metadata/finalizers", ""], [json!({}), json!({})]);
@@ -347,7 +347,7 @@ fn a_set_is_owned_element_by_element() {
     assert_eq!(play.apply("one", &json!({})).apply("two", &json!({})).value(), None);
 }
 
-/// An element that another manager has fields of stays, without the fields that were given up.
+/// A list item stays while another manager owns some of its fields. Only the released fields are removed.
 #[test]
 fn an_element_with_fields_of_others_stays() {
     let path = ["/spec/template/spec/containers", ""];

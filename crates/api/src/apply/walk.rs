@@ -1,4 +1,4 @@
-//! Finds the fields of a document, and the differences between two.
+//! Finds the fields of a document, and the differences between two documents.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -12,9 +12,9 @@ use crate::kinds::{Kind, Version};
 /// The difference between two documents.
 #[derive(Debug, Default)]
 pub(super) struct Difference {
-    /// The fields that are new or have another value.
+    /// The fields that were added or changed.
     pub(super) set: Fields,
-    /// The fields that are gone.
+    /// The fields that were removed.
     pub(super) removed: Fields,
 }
 
@@ -67,8 +67,8 @@ fn fields_of_element(item: &Value, schema: Schema<'_>) -> Fields {
     Fields::leaf().union(&inner)
 }
 
-/// Returns why elements of a configuration's lists cannot be told apart, in Kubernetes' words: `.spec.ports: duplicate
-/// entries for key [port=80,protocol="TCP"]`.
+/// Returns an error message for each list item in `config` that cannot be identified uniquely. The messages are those
+/// of Kubernetes, such as `.spec.ports: duplicate entries for key [port=80,protocol="TCP"]`.
 #[must_use]
 pub fn ambiguities(kind: Kind, version: Option<&Version>, config: &Value) -> Vec<String> {
     let mut found = Vec::new();
@@ -114,7 +114,7 @@ fn note_ambiguities(object: &Map<String, Value>, schema: Schema<'_>, path: &str,
 
 const NULL_VALUE: &str = "associative list without keys has an element that's an explicit null";
 
-/// Returns why an element of a list with these keys has no identity, if it has none.
+/// Returns the error for an item of an associative list that `keys` cannot identify.
 fn unidentified(keys: &[&str], schema: Schema<'_>, item: &Value) -> Option<String> {
     match item {
         Value::Null => Some("associative list with keys may not have a null element".to_owned()),
@@ -128,7 +128,7 @@ fn unidentified(keys: &[&str], schema: Schema<'_>, item: &Value) -> Option<Strin
     }
 }
 
-/// Returns the items without a problem, and notes the others.
+/// Returns the items without a problem, and adds a message for each other item to `found`.
 fn identified<'a>(
     items: &'a [Value],
     problems: impl Iterator<Item = Option<String>>,
@@ -230,7 +230,7 @@ fn elements(old: &[Value], new: &[Value], keys: &[&str], schema: Schema<'_>) -> 
     found
 }
 
-/// Returns the first item of each element.
+/// Indexes a list by path element. The first of several duplicates wins.
 fn by_element<'a>(list: &'a [Value], keys: &[&str], schema: Schema<'_>) -> BTreeMap<Element, &'a Value> {
     let mut items = BTreeMap::new();
     for item in list {

@@ -1,4 +1,4 @@
-//! Roles and bindings.
+//! Describes Roles, ClusterRoles and their bindings.
 
 use squall_proto::meta::v1::ObjectMeta;
 use squall_proto::rbac::v1::{PolicyRule, RoleRef, Subject};
@@ -6,7 +6,7 @@ use squall_proto::rbac::v1::{PolicyRule, RoleRef, Subject};
 use super::layout::Layout;
 use crate::access;
 
-/// Describes a role: its name, and its rules with one resource or path each, joined by their verbs.
+/// Describes a role. Each row has one resource or URL, with all its verbs.
 pub fn describe_role(layout: &mut Layout, meta: &ObjectMeta, rules: &[PolicyRule]) {
     head(layout, meta);
     layout.line("PolicyRule:");
@@ -14,7 +14,7 @@ pub fn describe_role(layout: &mut Layout, meta: &ObjectMeta, rules: &[PolicyRule
     layout.line("  ---------\t-----------------\t--------------\t-----");
     let single = access::break_down(rules).unwrap_or_else(|| rules.to_vec());
     let mut compact = access::compact(single);
-    // Kubernetes: by the text of the rule, which begins with its verbs.
+    // Kubernetes sorts by the text of the rule, which starts with its verbs.
     compact.sort_by_key(|rule| (rule.verbs.clone(), rule.api_groups.clone(), rule.resources.clone()));
     for rule in &compact {
         let list = |words: &[String]| format!("[{}]", words.join(" "));
@@ -37,7 +37,7 @@ pub fn describe_binding(layout: &mut Layout, meta: &ObjectMeta, role: &RoleRef, 
     }
 }
 
-/// kubectl: without the namespace.
+/// Adds the name, labels and annotations. kubectl omits the namespace here.
 fn head(layout: &mut Layout, meta: &ObjectMeta) {
     layout.field("Name", &meta.name);
     layout.pairs("Labels", &meta.labels);

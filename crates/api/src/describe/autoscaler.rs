@@ -1,4 +1,4 @@
-//! A HorizontalPodAutoscaler with what it measures.
+//! Describes a HorizontalPodAutoscaler and its metrics.
 
 use squall_proto::autoscaling::v2::{
     HorizontalPodAutoscaler, HpaScalingRules, MetricSpec, MetricStatus, MetricTarget, MetricValueStatus,
@@ -55,7 +55,7 @@ fn describe_rules(layout: &mut Layout, direction: &str, rules: Option<&HpaScalin
     }
 }
 
-/// Returns a metric with its present value and the one that is aimed at.
+/// Formats a metric with its current and target values.
 fn metric_text(metric: &MetricSpec, seen: Option<&MetricStatus>) -> String {
     if let Some(external) = &metric.external {
         let current = seen.and_then(|seen| Some(&seen.external.as_ref()?.current));
@@ -87,13 +87,13 @@ fn amount(amount: Option<&Quantity>) -> &str {
     amount.map_or(UNKNOWN, |amount| &amount.string)
 }
 
-/// An average over the pods.
+/// Formats the current and target average values.
 fn average(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String {
     let current = current.map_or(UNKNOWN, |current| amount(current.average_value.as_ref()));
     format!("{current} / {}", amount(target.average_value.as_ref()))
 }
 
-/// An average if one is aimed at, else the value itself.
+/// Formats the average values for an `AverageValue` target, and the total values otherwise.
 fn either(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String {
     if target.r#type == "AverageValue" {
         return format!("(target average value):\t{}", average(target, current));
@@ -102,7 +102,8 @@ fn either(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String 
     format!("(target value):\t{current} / {}", amount(target.value.as_ref()))
 }
 
-/// An average amount if one is aimed at, else a percentage of what the pods request.
+/// Formats the average values if the target has one, and otherwise the utilization as a percentage of the pods'
+/// requests.
 fn utilization(target: &MetricTarget, current: Option<&MetricValueStatus>) -> String {
     if target.average_value.is_some() {
         return format!(":\t{}", average(target, current));

@@ -1,4 +1,4 @@
-//! A PersistentVolumeClaim with the pods that use it.
+//! Describes a PersistentVolumeClaim and the pods that use it.
 
 use jiff::Timestamp;
 use squall_proto::core::v1::{PersistentVolumeClaim, Pod};
@@ -6,13 +6,13 @@ use squall_proto::core::v1::{PersistentVolumeClaim, Pod};
 use super::layout::{Layout, moment};
 use crate::age;
 
-/// Kubernetes: the older place of the class, which still counts.
+/// The legacy storage class annotation, which Kubernetes still honors.
 const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
-/// The ways in which a volume can be used, in the order in which they are shown.
+/// The access modes and their abbreviations, in display order.
 const MODES: [(&str, &str); 4] =
     [("ReadWriteOnce", "RWO"), ("ReadOnlyMany", "ROX"), ("ReadWriteMany", "RWX"), ("ReadWriteOncePod", "RWOP")];
 
-/// Returns the storage class of a claim; empty if it has none.
+/// Returns the storage class of a claim, or an empty string if it has none.
 pub fn class(claim: &PersistentVolumeClaim) -> &str {
     let named = claim.metadata.annotations.get(CLASS).or(claim.spec.storage_class_name.as_ref());
     named.map_or("", String::as_str)
@@ -54,7 +54,7 @@ pub fn describe(layout: &mut Layout, claim: &PersistentVolumeClaim, pods: &[Pod]
     describe_conditions(layout, claim);
 }
 
-/// Whether a pod names the claim, or was given it for a volume of its own.
+/// Returns whether a pod references the claim, or owns it for an ephemeral volume.
 fn uses(pod: &Pod, claim: &PersistentVolumeClaim) -> bool {
     let named = pod.spec.volumes.iter().filter_map(|volume| volume.volume_source.persistent_volume_claim.as_ref());
     let mut owners = claim.metadata.owner_references.iter();

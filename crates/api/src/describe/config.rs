@@ -1,4 +1,4 @@
-//! Config maps, secrets and service accounts.
+//! Describes ConfigMaps, Secrets and ServiceAccounts.
 
 use std::fmt::Display;
 

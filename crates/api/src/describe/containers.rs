@@ -1,4 +1,4 @@
-//! The containers of a pod or a template.
+//! Describes the containers of a pod or a pod template.
 
 use std::collections::BTreeMap;
 

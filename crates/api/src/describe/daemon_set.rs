@@ -1,4 +1,4 @@
-//! A DaemonSet with the numbers of its nodes and the count of its pods.
+//! Describes a DaemonSet with its node and pod counts.
 
 use squall_proto::apps::v1::DaemonSet;
 use squall_proto::core::v1::Pod;

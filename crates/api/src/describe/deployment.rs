@@ -1,4 +1,4 @@
-//! A Deployment with its ReplicaSets.
+//! Describes a Deployment and its ReplicaSets.
 
 use squall_proto::apps::v1::{Deployment, ReplicaSet};
 

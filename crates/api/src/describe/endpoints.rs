@@ -1,4 +1,4 @@
-//! The addresses behind a service: Endpoints and EndpointSlices.
+//! Describes Endpoints and EndpointSlices.
 
 use squall_proto::core::v1::{EndpointAddress, Endpoints};
 use squall_proto::discovery::v1::{Endpoint, EndpointSlice};

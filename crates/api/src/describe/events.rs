@@ -1,4 +1,4 @@
-//! The events of an object, oldest first.
+//! Describes the events of an object, oldest first.
 
 use jiff::Timestamp;
 use squall_proto::core::v1::Event;
@@ -23,7 +23,7 @@ pub fn describe(layout: &mut Layout, events: &[Event], now: Timestamp) {
     for event in sorted {
         let from = if event.source.component.is_empty() { &event.reporting_component } else { &event.source.component };
         let (kind, reason, age) = (&event.r#type, &event.reason, interval(event, now));
-        // An event about a container names it.
+        // An event about a container is prefixed with the container's field path.
         let part = match event.involved_object.field_path.as_str() {
             "" => String::new(),
             path => format!("{path}: "),

@@ -1,11 +1,11 @@
-//! Kinds without a layout of their own: every field with a readable label.
+//! Describes kinds without a dedicated layout, by listing every field with a readable label.
 
 use serde_json::{Map, Value};
 
 use super::layout::Layout;
 use crate::kinds::Object;
 
-/// Fields that are shown above or are of no interest to people.
+/// The fields that the header already shows or that are not useful to readers.
 const SKIPPED: [&str; 6] = [
     ".metadata.name",
     ".metadata.namespace",
@@ -14,7 +14,7 @@ const SKIPPED: [&str; 6] = [
     ".metadata.managedFields",
     ".kind",
 ];
-/// Words that stay in capitals.
+/// The words that are written in upper case.
 const ACRONYMS: [&str; 4] = ["API", "URL", "UID", "IP"];
 
 pub fn describe(layout: &mut Layout, object: &Object) {
@@ -64,8 +64,8 @@ fn scalar(value: &Value) -> String {
     }
 }
 
-/// Turns `resourceVersion` into `Resource Version` (kubectl: `smartLabelFor`). A name with other characters stays as it
-/// is.
+/// Turns `resourceVersion` into `Resource Version`, like kubectl's `smartLabelFor`. A name with non-alphanumeric
+/// characters is returned unchanged.
 fn label(name: &str) -> String {
     if !name.chars().all(|c| c.is_ascii_alphanumeric()) {
         return name.to_owned();

@@ -1,4 +1,4 @@
-//! A Job, and the CronJob that starts Jobs.
+//! Describes Jobs and CronJobs.
 
 use std::fmt::Display;
 
@@ -12,7 +12,7 @@ use crate::labels::Selector;
 use crate::table::or_none;
 
 const UNSET: &str = "<unset>";
-/// The list of completed indexes ends at the first comma after so many bytes.
+/// The list of completed indexes is truncated at the first comma after this many bytes.
 const MAX_INDEXES: usize = 50;
 
 pub fn describe(layout: &mut Layout, job: &Job) {

@@ -13,7 +13,7 @@ use crate::meta;
 use crate::table::NONE;
 
 const PADDING: usize = 2;
-/// The value of a longer annotation goes on lines of its own.
+/// The maximum length of an annotation on one line. A longer value is printed below its key.
 const MAX_ANNOTATION: usize = 140;
 /// An internal annotation of kubectl, which descriptions hide.
 const LAST_APPLIED: &str = "kubectl.kubernetes.io/last-applied-configuration";
@@ -61,7 +61,7 @@ impl Layout {
         }
     }
 
-    /// Adds annotations, one per line; long values go on lines of their own.
+    /// Adds annotations, one per line. Long values are printed below their key.
     pub fn annotations(&mut self, label: &str, annotations: &BTreeMap<String, String>) {
         let mut lines = Vec::new();
         for (key, value) in annotations.iter().filter(|(key, _)| *key != LAST_APPLIED) {
@@ -84,14 +84,14 @@ impl Layout {
         self.list(label, &lines);
     }
 
-    /// Adds name, namespace, labels and annotations, with which most descriptions begin.
+    /// Adds the name, namespace, labels and annotations, which start most descriptions.
     pub fn head(&mut self, meta: &ObjectMeta) {
         self.identity(meta);
         self.pairs("Labels", &meta.labels);
         self.annotations("Annotations", &meta.annotations);
     }
 
-    /// Adds name and namespace.
+    /// Adds the name and namespace.
     pub fn identity(&mut self, meta: &ObjectMeta) {
         self.field("Name", &meta.name);
         if !meta.namespace.is_empty() {
@@ -109,7 +109,7 @@ impl Layout {
     /// Aligns the lines so far. Later lines are aligned separately.
     pub fn settle(&mut self) {
         let mut writer = TabWriter::new(Vec::new()).minwidth(0).padding(PADDING);
-        // Writing to memory does not fail, and the output is text because the input is.
+        // Writing to memory cannot fail, and the output is valid UTF-8 because the input is.
         let aligned = writer.write_all(self.open.as_bytes()).ok().and_then(|()| writer.into_inner().ok());
         self.done.push_str(&String::from_utf8_lossy(&aligned.unwrap_or_default()));
         self.open.clear();
@@ -153,7 +153,7 @@ fn toleration_text(toleration: &Toleration) -> String {
     text
 }
 
-/// Formats a time in UTC (Go: `RFC1123Z`): `Mon, 23 Nov 2026 21:30:07 +0000`.
+/// Formats a time in UTC like Go's `RFC1123Z`: `Mon, 23 Nov 2026 21:30:07 +0000`.
 #[must_use]
 pub fn moment(time: &Time) -> String {
     if time.is_zero() {

@@ -1,11 +1,11 @@
-//! The limits of a namespace: a LimitRange, alone or below its namespace.
+//! Describes LimitRanges, on their own or as part of a namespace.
 
 use serde_json::Value;
 
 use super::layout::Layout;
 use crate::kinds::KeptObject;
 
-/// The columns: the field of each amount in a LimitRange, and its heading.
+/// The columns, as LimitRange field and heading.
 const COLUMNS: [(&str, &str); 5] = [
     ("min", "Min"),
     ("max", "Max"),
@@ -37,7 +37,7 @@ fn head(layout: &mut Layout, indent: &str) {
     layout.line(format_args!("{indent}----\t--------\t{}", rules.join("\t")));
 }
 
-/// Adds a row for each type and resource; an amount that is not limited is `-`.
+/// Adds a row for each type and resource. An unset limit is shown as `-`.
 fn rows(layout: &mut Layout, range: &KeptObject, indent: &str) {
     let limits = range.at("spec.limits").and_then(Value::as_array).map(Vec::as_slice).unwrap_or_default();
     for limit in limits {

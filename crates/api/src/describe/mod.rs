@@ -1,6 +1,7 @@
-//! Descriptions of objects for people, in kubectl's layout: the object, its related objects, and its events.
+//! Human-readable descriptions of objects in the layout of `kubectl describe`: the object, its related objects, and its
+//! events.
 //!
-//! Nothing is fetched here: the caller passes the related objects as [`Related`]. Kinds without a layout of their own
+//! This module fetches nothing: the caller passes the related objects as [`Related`]. Kinds without a dedicated layout
 //! are shown field by field.
 
 mod access;
@@ -46,9 +47,9 @@ pub struct Related {
     pub events: Vec<Event>,
     /// The ReplicaSets of a Deployment.
     pub replica_sets: Vec<ReplicaSet>,
-    /// The pods of a workload, those that may use a claim, or those on a node.
+    /// The pods of a workload, the pods that may use a claim, or the pods on a node.
     pub pods: Vec<Pod>,
-    /// The endpoints of a service.
+    /// The EndpointSlices of a Service.
     pub endpoint_slices: Vec<EndpointSlice>,
     /// The Lease of a node.
     pub lease: Option<Lease>,
@@ -58,7 +59,7 @@ pub struct Related {
     pub limits: Vec<KeptObject>,
 }
 
-/// Describes a template by itself, with tabs between the cells, like kubectl for the template of a revision.
+/// Describes a pod template with tab-separated cells, as kubectl does for the template of a revision.
 #[must_use]
 pub fn describe_template(template: &PodTemplateSpec) -> String {
     let mut layout = Layout::default();
@@ -109,7 +110,7 @@ pub fn describe(object: &Object, related: &Related, now: Timestamp) -> String {
     layout.finish()
 }
 
-/// Describes an object of a kept kind, by its type if people read it often.
+/// Describes an object of a schema-defined kind. Commonly used kinds have a dedicated layout.
 fn describe_kept(layout: &mut Layout, object: &Object, kept: &KeptObject, related: &Related, now: Timestamp) {
     let pods = &related.pods;
     let is_described = match kept.kind().name() {
@@ -134,12 +135,12 @@ fn describe_kept(layout: &mut Layout, object: &Object, kept: &KeptObject, relate
     }
 }
 
-/// Describes an object as one of its type. Returns false if it is none.
+/// Converts `object` to `K` and describes it. Returns `false` if the conversion fails.
 fn typed<K: TryFrom<Object>>(object: &Object, describe: impl FnOnce(&K)) -> bool {
     K::try_from(object.clone()).map(|object| describe(&object)).is_ok()
 }
 
-/// kubectl shows no events for some kinds.
+/// Returns whether the description includes events. kubectl omits them for some kinds.
 fn shows_events(object: &Object) -> bool {
     !matches!(object, Object::Kept(range) if range.kind().name() == LIMIT_RANGE)
         && !matches!(

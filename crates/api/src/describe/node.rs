@@ -1,4 +1,4 @@
-//! A node with its Lease, its pods and their requests.
+//! Describes a node with its Lease, its pods and their resource requests.
 
 use std::collections::BTreeMap;
 
@@ -12,7 +12,7 @@ use crate::age;
 use crate::kinds::{is_pod_terminal, node_roles};
 use crate::quantity::{self, Milli};
 
-/// The resources that are summed up over a node's pods.
+/// The resources that are totaled over a node's pods.
 const SUMMED: [&str; 3] = ["cpu", "memory", "ephemeral-storage"];
 
 pub fn describe(layout: &mut Layout, node: &Node, related: &Related, now: Timestamp) {
@@ -141,7 +141,7 @@ fn total(pods: &[&Pod], name: &str, side: Side) -> Milli {
     amounts.fold(Milli::default(), Milli::plus)
 }
 
-/// Formats an amount and its share of what the node can allocate: `500m (1%)`.
+/// Formats an amount and its percentage of the node's allocatable amount, such as `500m (1%)`.
 fn share(name: &str, amount: Milli, node: &Node) -> String {
     let whole = node.status.allocatable.get(name).and_then(quantity::parse).unwrap_or_default();
     let percent = amount.0.saturating_mul(100).checked_div(whole.0).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! A pod with its containers.
+//! Describes a pod and its containers.
 
 use jiff::Timestamp;
 use squall_proto::core::v1::Pod;

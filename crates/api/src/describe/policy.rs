@@ -1,4 +1,4 @@
-//! Disruption budgets, quotas, and namespaces with their quotas.
+//! Describes PodDisruptionBudgets, ResourceQuotas and namespaces.
 
 use squall_proto::core::v1::{Namespace, NamespaceCondition, ResourceQuota};
 use squall_proto::policy::v1::PodDisruptionBudget;

@@ -1,4 +1,4 @@
-//! A probe in one line: `http-get http://:8080/ delay=0s timeout=1s period=1s #success=1 #failure=3`.
+//! Formats a probe on one line, such as `http-get http://:8080/ delay=0s timeout=1s period=1s #success=1 #failure=3`.
 
 use squall_proto::core::v1::Probe;
 

@@ -1,4 +1,4 @@
-//! A ReplicaSet or ReplicationController with the count of its pods.
+//! Describes a ReplicaSet or ReplicationController with its pod counts.
 
 use squall_proto::apps::v1::{ReplicaSet, ReplicaSetCondition};
 use squall_proto::core::v1::{Pod, PodTemplateSpec, ReplicationController, ReplicationControllerCondition};
@@ -17,7 +17,7 @@ struct Shown<'a> {
     desired: i32,
     actual: i32,
     template: &'a PodTemplateSpec,
-    /// Type, status, reason.
+    /// The type, status and reason of each condition.
     conditions: Vec<[&'a str; 3]>,
 }
 
@@ -72,7 +72,7 @@ impl Shown<'_> {
     }
 }
 
-/// Adds how many pods of an owner are in each phase.
+/// Adds the number of an owner's pods in each phase.
 pub fn pods_status(layout: &mut Layout, owner: &ObjectMeta, pods: &[Pod]) {
     let mine = |pod: &&Pod| meta::controller_of(&pod.metadata).is_some_and(|controller| controller.uid == owner.uid);
     let count = |phase: &str| pods.iter().filter(mine).filter(|pod| pod.status.phase == phase).count();

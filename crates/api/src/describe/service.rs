@@ -1,4 +1,4 @@
-//! A service with its endpoints.
+//! Describes a Service and its endpoints.
 
 use squall_proto::core::v1::{Service, ServicePort};
 use squall_proto::discovery::v1::EndpointSlice;

@@ -1,4 +1,4 @@
-//! A StatefulSet with the count of its pods and the claims that it makes for them.
+//! Describes a StatefulSet with its pod counts and its volume claim templates.
 
 use squall_proto::apps::v1::StatefulSet;
 use squall_proto::core::v1::{PersistentVolumeClaim, Pod};

@@ -1,4 +1,4 @@
-//! The template from which a workload creates its pods.
+//! Describes the pod template of a workload.
 
 use squall_proto::core::v1::PodTemplateSpec;
 

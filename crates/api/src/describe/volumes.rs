@@ -1,4 +1,4 @@
-//! The volumes of a pod or a template.
+//! Describes the volumes of a pod or a pod template.
 
 use squall_proto::core::v1::{ProjectedVolumeSource, Volume};
 

@@ -1,5 +1,4 @@
-//! The documents of the kinds that users have defined: their schemas, as they were defined, with the fields that every
-//! object has.
+//! Generates the OpenAPI documents of custom resources: the schemas from their CRDs, plus the standard object fields.
 
 use serde_json::{Map, Value, json};
 use squall_proto::apiextensions::v1::{CustomResourceDefinition, JsonSchemaProps};
@@ -10,16 +9,16 @@ use super::operations::{Content, Path, paths_of};
 use super::v3::{self, API_VERSION, KIND};
 use crate::kinds::Version;
 
-/// A version of a kind that users have defined, with the definition that has its schema.
+/// A version of a custom resource, and the CRD that defines it.
 #[derive(Debug, Clone, Copy)]
 pub struct Custom<'a> {
-    /// The definition.
+    /// The CRD.
     pub definition: &'a CustomResourceDefinition,
-    /// One of its versions, compiled.
+    /// The compiled version.
     pub version: &'a Version,
 }
 
-/// Builds the document of a group in one version from all its kinds.
+/// Builds the document of one group version from all its kinds.
 #[must_use]
 pub fn document(kinds: &[Custom<'_>]) -> Value {
     let mut schemas: Map<String, Value> = needed(Some(GroupVersion { group: "", version: "v1" }))
@@ -35,13 +34,13 @@ pub fn document(kinds: &[Custom<'_>]) -> Value {
     v3::of(paths, schemas)
 }
 
-/// Whether every document needs a message: metadata, options, statuses and scales.
+/// Returns whether every document needs `message`. These are the metadata, options, status and scale messages.
 fn is_shared(message: &&'static Message) -> bool {
     ["meta.v1.", "autoscaling.v1.", "runtime."].iter().any(|package| message.name.starts_with(package))
 }
 
 impl Custom<'_> {
-    /// Kubernetes turns the group round: `com.example.stable.v1.CronTab`.
+    /// Returns the schema name. Kubernetes reverses the group, as in `com.example.stable.v1.CronTab`.
     fn name(&self, kind: &str) -> String {
         let info = self.version.kind().info();
         let group: Vec<&str> = info.group.rsplit('.').collect();
@@ -58,7 +57,7 @@ impl Custom<'_> {
         paths_of(info, &self.version.parts(), &content(info.kind), &content(self.list_kind()))
     }
 
-    /// Returns the schemas of the kind and of its lists, by name.
+    /// Returns the names and schemas of the kind and its list kind.
     fn schemas(&self) -> [(String, Value); 2] {
         let kind = self.version.kind().info().kind;
         [(self.name(kind), self.schema()), (self.name(self.list_kind()), self.list_schema())]

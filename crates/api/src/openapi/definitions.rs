@@ -1,4 +1,4 @@
-//! Messages as OpenAPI definitions: their names, and the types of their fields.
+//! Maps messages to OpenAPI definitions: their names and the types of their fields.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use squall_proto::schema::{Field, Kind as FieldKind, MESSAGES, Message, Shape};
 
 use crate::kinds::{Kind, KindInfo};
 
-/// A group, version and kind, as the documents contain them.
+/// A group, version and kind, as written in the documents.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct GroupVersionKind {
     pub(super) group: &'static str,
@@ -17,7 +17,7 @@ pub(super) struct GroupVersionKind {
 /// The type of a value.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Type {
-    /// A scalar: its type and its format, which may be empty.
+    /// A scalar with its type and its format, which may be empty.
     Scalar(&'static str, &'static str),
     /// A reference to the definition of this name.
     Reference(String),
@@ -35,7 +35,7 @@ pub(super) struct Property {
     pub(super) field: &'static Field,
 }
 
-/// Returns Kubernetes' name of a message: `io.k8s.api.apps.v1.Deployment`.
+/// Returns the Kubernetes definition name of a message, such as `io.k8s.api.apps.v1.Deployment`.
 pub(super) fn name_of(message: &Message) -> String {
     let (package, short) = message.name.rsplit_once('.').unwrap_or(("", message.name));
     match package {
@@ -47,7 +47,7 @@ pub(super) fn name_of(message: &Message) -> String {
     }
 }
 
-/// A version of an API group; the core group is empty.
+/// A version of an API group. The core group has an empty name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct GroupVersion {
     /// The group.
@@ -57,13 +57,13 @@ pub struct GroupVersion {
 }
 
 impl GroupVersion {
-    /// Whether a kind is in it.
+    /// Returns whether a kind belongs to this group version.
     pub(super) fn has(self, info: &KindInfo) -> bool {
         info.group == self.group && info.version == self.version
     }
 }
 
-/// Returns the kind that a message is the type of, if any.
+/// Returns the group, version and kind of a top-level message.
 pub(super) fn kinds_of(message: &Message) -> Option<GroupVersionKind> {
     let gvk = |kind: Kind, name| {
         let info = kind.info();
@@ -88,7 +88,7 @@ pub(super) fn kinds_of(message: &Message) -> Option<GroupVersionKind> {
     }
 }
 
-/// Returns the type and the format of a message whose JSON is not an object of its fields.
+/// Returns the type and format of a message with a custom JSON representation.
 pub(super) fn scalar_of(message: &Message) -> Option<(&'static str, &'static str)> {
     if !message.custom_json {
         return None;
@@ -130,7 +130,7 @@ fn type_of(field: &Field) -> Type {
     }
 }
 
-/// Returns the messages that the kinds in a version of a group (or all kinds) need, sorted by name.
+/// Returns the messages that the kinds of `group_version` refer to, sorted by name. `None` selects all kinds.
 pub(super) fn needed(of: Option<GroupVersion>) -> Vec<&'static Message> {
     let mut found = BTreeSet::new();
     let mut rest: Vec<&'static Message> = Vec::new();

@@ -1,5 +1,5 @@
-//! Generates the OpenAPI documents of the API from the schema of its messages and the list of kinds. `kubectl explain`
-//! shows them, and clients read them before a dry run. Pure.
+//! Generates the OpenAPI documents from the message schemas and the list of kinds. `kubectl explain` displays them, and
+//! clients read them before a dry run. This module does no I/O.
 
 mod custom;
 mod definitions;

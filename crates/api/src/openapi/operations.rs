@@ -14,19 +14,19 @@ pub(super) struct Path {
 /// An operation on a path.
 #[derive(Debug)]
 pub(super) struct Operation {
-    /// The HTTP method, in lower case: "get".
+    /// The HTTP method in lower case, such as `get`.
     pub(super) method: &'static str,
-    /// The unique id: `listAppsV1NamespacedDeployment`.
+    /// The unique ID, such as `listAppsV1NamespacedDeployment`.
     pub(super) id: String,
-    /// Kubernetes' name for the action: "list".
+    /// The Kubernetes action, such as `list`.
     pub(super) action: &'static str,
     /// The kind of the objects.
     pub(super) kind: GroupVersionKind,
     /// The query parameters, by name and type.
     pub(super) parameters: &'static [(&'static str, &'static str)],
-    /// The body of a request.
+    /// The request body.
     pub(super) takes: Content,
-    /// The body of an answer.
+    /// The response body.
     pub(super) gives: Content,
 }
 
@@ -41,19 +41,19 @@ pub(super) enum Content {
     Custom(String),
     /// A patch of any kind.
     Patch,
-    /// Text, or whatever a pod answers.
+    /// Text, or an arbitrary response from a pod.
     Text,
 }
 
 impl Path {
-    /// The names of the parts in braces: "namespace", "name".
+    /// Returns the names of the path parameters, such as `namespace` and `name`.
     pub(super) fn parameters(&self) -> impl Iterator<Item = &str> {
         self.path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}'))
     }
 }
 
 impl Operation {
-    /// The answers that say that all went well, by code and text.
+    /// Returns the status codes and descriptions of the successful responses.
     pub(super) fn answers(&self) -> &'static [(&'static str, &'static str)] {
         match self.method {
             "post" => &[("200", "OK"), ("201", "Created"), ("202", "Accepted")],
@@ -63,7 +63,7 @@ impl Operation {
         }
     }
 
-    /// Whether a request needs its body: a deletion does without options.
+    /// Returns whether the request body is required. The options of a delete request are optional.
     pub(super) fn needs_body(&self) -> bool {
         self.takes != Content::Nothing && self.method != "delete"
     }
@@ -95,12 +95,12 @@ const LIST: &[(&str, &str)] = &[
 const DELETE: &[(&str, &str)] =
     &[("pretty", "string"), ("dryRun", "string"), ("gracePeriodSeconds", "integer"), ("propagationPolicy", "string")];
 
-/// Returns the root path of a version of a group: `api/v1`, `apis/apps/v1`.
+/// Returns the root path of a group version, such as `api/v1` or `apis/apps/v1`.
 pub(super) fn root(group: &str, version: &str) -> String {
     if group.is_empty() { format!("api/{version}") } else { format!("apis/{group}/{version}") }
 }
 
-/// Returns every path of the kinds in a version of a group.
+/// Returns every path of the kinds in a group version.
 pub(super) fn paths(of: GroupVersion) -> Vec<Path> {
     let described = |kind: &Kind| {
         let info = kind.info();
@@ -110,7 +110,7 @@ pub(super) fn paths(of: GroupVersion) -> Vec<Path> {
     Kind::ALL.iter().filter(|kind| of.has(kind.info())).flat_map(described).collect()
 }
 
-/// Returns every path of a kind whose objects and lists have this content.
+/// Returns every path of a kind whose objects and lists have the content `object` and `list`.
 pub(super) fn paths_of(info: &'static KindInfo, parts: &[Part], object: &Content, list: &Content) -> Vec<Path> {
     let gvk = GroupVersionKind { group: info.group, version: info.version, kind: info.kind };
     let root = format!("/{}", root(info.group, info.version));
@@ -167,7 +167,7 @@ pub(super) fn paths_of(info: &'static KindInfo, parts: &[Part], object: &Content
     paths
 }
 
-/// Returns what an action on objects takes and gives.
+/// Returns the request and response content of an action on objects.
 fn contents(action: &str, object: &Content, list: &Content) -> (Content, Content) {
     let is_returned = |object: &Content| {
         let is = |kind: &Kind| matches!(object, Content::Message(name) if kind.info().message == *name);
@@ -192,7 +192,7 @@ fn contents_of_part(part: &Part, action: &str, whole: &Content, list: &Content) 
         "attach" | "exec" | "log" | "portforward" | "proxy" => (Content::Nothing, Content::Text),
         "token" => of("authentication.v1.TokenRequest"),
         "scale" => of("autoscaling.v1.Scale"),
-        // Its answer says that it was done.
+        // The response is a `Status` that reports success.
         "binding" => (Content::Message("core.v1.Binding".to_owned()), Content::Message("meta.v1.Status".to_owned())),
         "eviction" => {
             (Content::Message("policy.v1.Eviction".to_owned()), Content::Message("meta.v1.Status".to_owned()))

@@ -1,10 +1,10 @@
-//! The version 2 document as JSON, from those of version 3.
+//! Converts the OpenAPI 3 documents to one OpenAPI 2 (Swagger) document in JSON.
 
 use serde_json::{Map, Value, json};
 
 use super::{TITLE, VERSION};
 
-/// Builds the version 2 document from version 3 documents of all groups.
+/// Builds the OpenAPI 2 document from the OpenAPI 3 documents of all groups.
 #[must_use]
 pub fn document<'a>(documents: impl Iterator<Item = &'a Value>) -> Value {
     let (mut paths, mut definitions) = (Map::new(), Map::new());
@@ -19,7 +19,8 @@ pub fn document<'a>(documents: impl Iterator<Item = &'a Value>) -> Value {
     json!({"swagger": "2.0", "info": {"title": TITLE, "version": VERSION}, "paths": paths, "definitions": definitions})
 }
 
-/// Kubernetes: a reader of version 2 takes a definition with any properties for one without others.
+/// Converts a top-level schema. As in Kubernetes, a schema that preserves unknown fields loses its properties, because
+/// OpenAPI 2 clients would reject fields that are not listed.
 fn definition(schema: &Value) -> Value {
     if schema[PRESERVES] == true {
         let kind = "x-kubernetes-group-version-kind";
@@ -30,8 +31,8 @@ fn definition(schema: &Value) -> Value {
 
 const PRESERVES: &str = "x-kubernetes-preserve-unknown-fields";
 
-/// Kubernetes: version 2 has no alternatives and no null, and its readers understand no value of any type beside its
-/// fields.
+/// Removes what OpenAPI 2 cannot express, as Kubernetes does: alternatives, `nullable`, and the structure of a value
+/// that preserves unknown fields.
 fn simplify(schema: &mut Map<String, Value>) {
     let alternatives = ["anyOf", "oneOf", "not"];
     let had_alternatives = alternatives.iter().filter(|name| schema.remove(**name).is_some()).count() > 0;
@@ -44,7 +45,7 @@ fn simplify(schema: &mut Map<String, Value>) {
     }
 }
 
-/// A reference leads to another place in version 2, and may have neighbours there.
+/// Converts a schema and its references. OpenAPI 2 references point to `#/definitions` and may have sibling keys.
 fn referenced(schema: &Value) -> Value {
     let Value::Object(fields) = schema else { return schema.clone() };
     let mut all: Map<String, Value> = fields.iter().map(|(name, value)| (name.clone(), below(name, value))).collect();
@@ -61,7 +62,8 @@ fn referenced(schema: &Value) -> Value {
     Value::Object(all)
 }
 
-/// The schemas within a part of a schema. A field of an object may have the name of a part.
+/// Converts the schemas nested under the keyword `name`. The keys of `properties` are field names, even if they look
+/// like keywords.
 fn below(name: &str, value: &Value) -> Value {
     match (name, value) {
         ("properties", Value::Object(fields)) => {
@@ -82,7 +84,7 @@ fn path_item(item: &Value) -> Value {
     Value::Object(fields)
 }
 
-/// The schema of a parameter is a part of it in version 2.
+/// Converts parameters. OpenAPI 2 inlines the schema of a parameter.
 fn parameters(list: &Value) -> Vec<Value> {
     let flat = |parameter: &Value| {
         let mut fields = parameter.as_object().cloned().unwrap_or_default();
@@ -124,7 +126,7 @@ fn media_types(content: &Value) -> Value {
     content.as_object().into_iter().flat_map(Map::keys).cloned().collect::<Vec<String>>().into()
 }
 
-/// The schema of a body, which is the same in each of its media types.
+/// Returns the schema of a body, which is the same for all its media types.
 fn schema_of(content: &Value) -> Value {
     let first = content.as_object().and_then(|types| types.values().next());
     first.map_or(Value::Null, |body| referenced(&body["schema"]))

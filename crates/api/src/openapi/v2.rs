@@ -1,4 +1,4 @@
-//! OpenAPI 2: one document for the whole API, as a protobuf message, which is the form that kubectl reads.
+//! Generates the OpenAPI 2 document for the whole API as a protobuf message, the format that kubectl reads.
 
 use serde_json::{Value, json};
 use squall_proto::openapi::v2::{
@@ -110,7 +110,7 @@ fn responses(operation: &operations::Operation) -> Responses {
 fn content(content: &Content) -> Option<Schema> {
     match content {
         Content::Nothing => None,
-        // This form has the built-in kinds alone.
+        // The protobuf document contains only built-in kinds, so this is not reached.
         Content::Custom(name) => Some(reference(name)),
         Content::Message(name) => Message::find(name).map(|message| reference(&name_of(message))),
         Content::Patch => Some(Schema { r#type: of_type("object"), ..Schema::default() }),
@@ -218,7 +218,7 @@ mod tests {
             assert_eq!(names, braces, "{}", path.name);
             for operation in [item.post, item.put].into_iter().flatten() {
                 let body = operation.parameters.into_iter().find_map(|p| p.parameter?.body_parameter);
-                // The proxy takes any content for a pod.
+                // The `proxy` subresource accepts any content and has no body schema.
                 let Some(body) = body else { continue };
                 bodies += 1;
                 assert!(body.required, "{}", path.name);

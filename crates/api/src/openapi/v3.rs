@@ -1,4 +1,4 @@
-//! OpenAPI 3: one document for each group and version.
+//! Generates one OpenAPI 3 document for each group version.
 
 use std::collections::BTreeSet;
 
@@ -13,7 +13,7 @@ use super::{TITLE, VERSION};
 use crate::kinds::Kind;
 use crate::patch::{APPLY, JSON, MERGE, STRATEGIC};
 
-/// Returns the versions of groups that have a document, each with its path: `apis/apps/v1`.
+/// Returns the group versions that have a document, each with its path, such as `apis/apps/v1`.
 #[must_use]
 pub fn groups() -> Vec<(GroupVersion, String)> {
     let of = |kind: &Kind| GroupVersion { group: kind.info().group, version: kind.info().version };
@@ -21,14 +21,14 @@ pub fn groups() -> Vec<(GroupVersion, String)> {
     groups.into_iter().map(|of| (of, root(of.group, of.version))).collect()
 }
 
-/// Builds the document of a version of a group.
+/// Builds the document of a group version.
 #[must_use]
 pub fn document(of: GroupVersion) -> Value {
     let schemas = needed(Some(of)).into_iter().map(|message| (name_of(message), schema(message))).collect();
     self::of(paths(of), schemas)
 }
 
-/// Builds a document of these paths and schemas.
+/// Builds a document from `paths` and `schemas`.
 pub(super) fn of(paths: Vec<Path>, schemas: Map<String, Value>) -> Value {
     let mut documented = Map::new();
     for path in paths {
@@ -72,7 +72,8 @@ fn path_parameters(path: &Path) -> Value {
     path.parameters().map(parameter).collect()
 }
 
-/// Kubernetes: every operation may be refused for want of a certificate; others say with a `Status` why they fail.
+/// Returns the responses of an operation. As in Kubernetes, every operation may return 401, and other failures return a
+/// `Status`.
 fn responses(operation: &Operation) -> Value {
     let mut responses = Map::new();
     for (code, text) in operation.answers() {
@@ -154,7 +155,7 @@ fn property(property: &Property) -> Value {
         Value::Object(value) => value,
         _ => Map::new(),
     };
-    // Readers ignore keys beside a reference, so the reference goes into an `allOf`.
+    // Clients ignore keys next to a `$ref`, so wrap the reference in an `allOf`.
     if value.contains_key("$ref") {
         value = Map::from_iter([("allOf".to_owned(), json!([value]))]);
     }

@@ -1,4 +1,4 @@
-//! Checks a value against a schema, with the messages of Kubernetes' validator (kube-openapi).
+//! Validates a value against a schema, with the messages of the Kubernetes validator (kube-openapi).
 
 use std::collections::BTreeMap;
 
@@ -9,13 +9,15 @@ use crate::field::{Errors, Path};
 
 pub use super::lists::check_lists;
 
-/// Checks a value and reports what the schema does not allow.
+/// Validates a value and adds each violation of the schema to `errors`.
 pub fn check(value: &Value, schema: &Schema, path: &Path, errors: &mut Errors) {
     check_change(value, None, schema, path, errors);
 }
 
-/// Like [`check`], for a value that replaces an old one: whatever is the same as before is not checked again
-/// (Kubernetes: `CRDValidationRatcheting`), so that an object which an earlier schema allowed can still be repaired.
+/// Like [`check`], for a value that replaces `old`.
+///
+/// Unchanged parts are not validated again, so that an object that an earlier schema allowed can still be updated.
+/// Kubernetes calls this `CRDValidationRatcheting`.
 pub fn check_change(value: &Value, old: Option<&Value>, schema: &Schema, path: &Path, errors: &mut Errors) {
     let mut found = Vec::new();
     Place { name: String::new() }.value(value, old, schema, &mut found);
@@ -24,18 +26,18 @@ pub fn check_change(value: &Value, old: Option<&Value>, schema: &Schema, path: &
     }
 }
 
-/// How many findings are kept of a value. More would be larger than the value.
+/// The maximum number of findings for one value, which keeps the errors from outgrowing the value.
 const MAX_FOUND: usize = 256;
-/// The longest path of a field in an error, in bytes: keys are as long as their sender likes.
+/// The maximum length of a field path in an error, in bytes. Clients can send keys of any length.
 const LONGEST_NAME: usize = 1024;
 
-/// Returns the beginning of a path.
+/// Truncates a path to [`MAX_PATH_LEN`] bytes.
 pub(super) fn shortened(name: &str) -> String {
     let end = (0..=LONGEST_NAME.min(name.len())).rev().find(|end| name.is_char_boundary(*end)).unwrap_or(0);
     name.get(..end).unwrap_or_default().to_owned()
 }
 
-/// A finding, before it is an error of a field.
+/// A violation that has not been converted to a field error yet.
 struct Found {
     name: String,
     problem: Problem,
@@ -43,7 +45,7 @@ struct Found {
 
 enum Problem {
     Required,
-    /// The value has a type that is not allowed; the text is a whole message.
+    /// The value has the wrong type. `message` is the complete error detail.
     Type {
         found: &'static str,
         message: String,
@@ -61,7 +63,7 @@ enum Problem {
         count: usize,
         most: u64,
     },
-    /// A message about no field.
+    /// An error that is not attached to a field.
     Whole(String),
 }
 
@@ -89,9 +91,9 @@ impl Found {
     }
 }
 
-/// The place of a value.
+/// Walks a value and tracks the current field path.
 struct Place {
-    /// The path from the base: `spec.list[0]`.
+    /// The path relative to the root, such as `spec.list[0]`.
     name: String,
 }
 
@@ -287,7 +289,7 @@ impl Place {
         self.add(found, Problem::Value { value: value.clone(), message });
     }
 
-    /// Kubernetes calls a place `spec.a in body`.
+    /// Formats the current path as Kubernetes does: `spec.a in body`.
     fn in_body(&self) -> String {
         format!("{} in body", self.name.trim_start_matches('.'))
     }
@@ -306,7 +308,7 @@ impl Place {
     }
 }
 
-/// The old elements of a list whose elements are told apart by fields. Others cannot be compared with new ones.
+/// The old items of an associative list, by key. The items of other lists cannot be matched with new ones.
 pub(super) struct Elements<'a> {
     keys: &'a [String],
     by_keys: BTreeMap<Vec<Option<String>>, &'a Value>,
@@ -355,9 +357,9 @@ impl Type {
     }
 }
 
-/// Why a number is no multiple of a factor.
+/// The reason why a number fails `multipleOf`.
 enum Factor {
-    /// Kubernetes: an integer is divided by the whole part of the factor, which must not be zero.
+    /// The factor is invalid. Kubernetes divides an integer by the integer part of the factor, which must be positive.
     None(i64),
     Of(f64),
 }
@@ -388,7 +390,7 @@ fn type_name(value: &Value) -> &'static str {
     }
 }
 
-/// Whether two values are equal; 1 and 1.0 are.
+/// Returns whether two values are equal, treating 1 and 1.0 as equal.
 fn is_same(one: &Value, other: &Value) -> bool {
     one == other || (one.is_number() && one.as_f64() == other.as_f64())
 }
@@ -407,7 +409,7 @@ mod tests {
         errors.iter().map(ToString::to_string).collect()
     }
 
-    /// Checks the value of a field `a` of the spec.
+    /// Validates `value` as the field `spec.a`.
     fn of_field(schema: Value, value: Value) -> Vec<String> {
         let schema = json!({"type": "object", "properties": {"spec": {"type": "object", "properties": {"a": schema}}}});
         found(schema, &json!({"spec": {"a": value}}))

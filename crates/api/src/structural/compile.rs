@@ -8,18 +8,18 @@ use super::expressions::attach;
 use super::{Additional, Bound, Limits, ListType, Pattern, Schema, Type};
 use crate::go_regex;
 
-/// The longest pattern, in bytes, and the size of its program: one that explodes is refused.
+/// The maximum length of a pattern and the maximum size of its compiled program, in bytes.
 const MAX_PATTERN: usize = 4096;
 const MAX_PROGRAM: usize = 1 << 17;
 
-/// Compiles a schema with its rules. Fails if it is not structural, or if a rule is wrong; the error says why.
+/// Compiles a schema with its CEL rules. Fails if the schema is not structural or a rule is invalid.
 pub fn compile(props: &JsonSchemaProps) -> Result<Schema, String> {
     let mut schema = form(props)?;
     attach(&mut schema, props)?;
     Ok(schema)
 }
 
-/// Compiles a schema without its rules in CEL.
+/// Compiles a schema without its CEL rules.
 pub(super) fn form(props: &JsonSchemaProps) -> Result<Schema, String> {
     refuse_unsupported(props)?;
     let items = match &props.items {
@@ -116,12 +116,12 @@ fn limits(props: &JsonSchemaProps) -> Result<Limits, String> {
     })
 }
 
-/// Nothing has a negative count: such a limit is that of zero.
+/// Converts a count limit. A negative limit is treated as zero.
 fn count(limit: Option<i64>) -> Option<u64> {
     limit.map(|limit| u64::try_from(limit).unwrap_or(0))
 }
 
-/// Compiles a pattern. Matching takes linear time, and a program that would be large is an error.
+/// Compiles a pattern. Matching takes linear time, and a pattern that compiles to a large program is an error.
 pub(super) fn regex(text: &str) -> Result<Regex, String> {
     if text.len() > MAX_PATTERN {
         return Err(format!("the expression is longer than {MAX_PATTERN} bytes"));

@@ -1,5 +1,5 @@
-//! Declares a value for rules: its types, and the sizes by which Kubernetes estimates the cost of a rule
-//! (`k8s.io/apiserver/pkg/cel/common`, `SchemaDeclType`).
+//! Builds the CEL declaration of a schema: its types, and the sizes that Kubernetes uses to estimate the cost of a rule
+//! (`SchemaDeclType` in `k8s.io/apiserver/pkg/cel/common`).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,12 +8,12 @@ use crate::cel::{Declaration, Field, ListKind, Shape, escape};
 
 use super::{ListType, Schema, Type};
 
-/// The largest request that Kubernetes takes, in bytes: nothing in it can be longer.
+/// The maximum request size in Kubernetes, in bytes. It bounds the size of every value.
 pub(super) const MAX_REQUEST: u64 = 3 * 1024 * 1024;
-/// The longest text in a request, without its quotes.
+/// The maximum length of a string in a request, excluding its quotes.
 const MAX_TEXT: u64 = MAX_REQUEST - 2;
 
-/// Returns the declaration of values of a schema; `None` if rules cannot see them.
+/// Returns the declaration for the values of a schema, or `None` if rules cannot access them.
 pub(super) fn declare(schema: &Schema, is_resource: bool) -> Option<Arc<Declaration>> {
     let (shape, most, least_bytes) = match schema.types.as_slice() {
         [Type::Integer, Type::String] => {
@@ -54,7 +54,7 @@ fn text(schema: &Schema) -> (Shape, u64, u64) {
         _ => {
             let values = schema.limits.values.iter().filter_map(|value| value.as_str()).map(str::len);
             let longest = values.max().map(|longest| u64::try_from(longest).unwrap_or(u64::MAX));
-            // A character has up to four bytes.
+            // A character takes up to four bytes.
             let most = length.map(|length| length.saturating_mul(4)).or(longest).unwrap_or(MAX_TEXT);
             (Shape::String, most, 2)
         }
@@ -90,7 +90,7 @@ fn add(fields: &mut BTreeMap<Arc<str>, Field>, name: &str, declaration: Arc<Decl
     }
 }
 
-/// Whether the schema of a resource says what its names are like.
+/// Returns whether the schema of a resource declares `apiVersion`, `kind`, `metadata.name` and `metadata.generateName`.
 fn names_itself(schema: &Schema) -> bool {
     let is_text = |path: &[&str]| schema.at(path).is_some_and(|field| field.types == [Type::String]);
     is_text(&["kind"])
@@ -99,7 +99,7 @@ fn names_itself(schema: &Schema) -> bool {
         && is_text(&["metadata", "generateName"])
 }
 
-/// Kubernetes: these fields of a resource are there for rules, whatever the schema says.
+/// Adds the fields of a resource that Kubernetes always exposes to rules, regardless of the schema.
 fn add_names(fields: &mut BTreeMap<Arc<str>, Field>) {
     let text = Arc::new(Declaration { shape: Shape::String, most: MAX_TEXT, least_bytes: 2 });
     let mut metadata = BTreeMap::new();

@@ -1,10 +1,10 @@
-//! Fills in the fields that are left out.
+//! Applies the defaults of a schema to missing fields.
 
 use serde_json::Value;
 
 use super::Schema;
 
-/// Removes nulls that are no values and have no default.
+/// Removes null fields that are not nullable and have no default.
 pub fn drop_nulls(value: &mut Value, schema: Option<&Schema>) {
     match value {
         Value::Object(fields) => fields.retain(|name, value| {
@@ -23,19 +23,20 @@ pub fn drop_nulls(value: &mut Value, schema: Option<&Schema>) {
     }
 }
 
-/// More bytes than this are never filled in: the shortest element of a long list can have a long default.
+/// The maximum number of bytes that defaulting may add. Without a limit, a long list of empty items with long defaults
+/// could grow enormously.
 pub const MAX_FILLED: usize = 3 << 20;
 
-/// The defaults do not fit into the room that is left.
+/// The error returned when the defaults would add more than [`MAX_FILLED`] bytes.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Overfull;
 
-/// Gives every field that is left out, or null without null being a value, its default.
+/// Applies the default to every field that is missing, or that is null but not nullable.
 pub fn fill(value: &mut Value, schema: &Schema) -> Result<(), Overfull> {
     fill_within(value, schema, &mut MAX_FILLED.clone())
 }
 
-/// Does so while there is room for as many bytes.
+/// Applies defaults and deducts their size from `budget`.
 fn fill_within(value: &mut Value, schema: &Schema, room: &mut usize) -> Result<(), Overfull> {
     match value {
         Value::Object(fields) => {
@@ -63,7 +64,7 @@ fn take(room: &mut usize, bytes: usize) -> Result<(), Overfull> {
     Ok(())
 }
 
-/// Returns about as many bytes as the value takes in JSON; at least one.
+/// Returns the approximate size of a value in JSON, in bytes. The result is at least 1.
 fn bytes_in(value: &Value) -> usize {
     let below = match value {
         Value::Object(fields) => fields.iter().map(|(name, value)| name.len().saturating_add(bytes_in(value))).sum(),
@@ -74,7 +75,7 @@ fn bytes_in(value: &Value) -> usize {
     below.saturating_add(1)
 }
 
-/// Writes numbers without a fraction without it, as Go does: 2 and not 2.0.
+/// Converts floats without a fractional part to integers, as Go does: 2.0 becomes 2.
 pub fn whole_numbers(value: &mut Value) {
     match value {
         Value::Object(fields) => fields.values_mut().for_each(whole_numbers),
@@ -90,7 +91,7 @@ pub fn whole_numbers(value: &mut Value) {
     }
 }
 
-/// Beyond this, a floating-point number need not be exact.
+/// The magnitude (2^53) above which an `f64` cannot represent every integer.
 const EXACT: f64 = 9_007_199_254_740_992.0;
 
 fn refill(value: &mut Value, schema: &Schema, room: &mut usize) -> Result<(), Overfull> {

@@ -1,4 +1,4 @@
-//! Checks the rules on a value, with the messages of Kubernetes
+//! Evaluates the CEL rules of a schema on a value, with the messages of Kubernetes
 //! (`apiextensions-apiserver/pkg/apiserver/schema/cel`).
 
 use std::sync::Arc;
@@ -10,30 +10,30 @@ use super::expressions::{OLD_SELF, Rule, Rules, SELF};
 use super::{Elements, Schema, Type};
 use crate::field::{Errors, Path};
 
-/// The most that all rules of an object may cost together (Kubernetes: `RuntimeCELCostBudget`, about a second).
+/// The cost budget for all rules of one object, about one second. Kubernetes calls it `RuntimeCELCostBudget`.
 const MOST_FOR_AN_OBJECT: u64 = 10_000_000;
-/// The longest message that an expression may make, in bytes.
+/// The maximum length of the result of a `messageExpression`, in bytes.
 const MAX_MESSAGE: usize = 5 * 1024;
 
-/// Checks the rules on a value that may replace an old one. The value must have the form that its schema wants.
+/// Evaluates the CEL rules on a value that may replace `old`. The value must already conform to the schema.
 pub fn check_rules(value: &Json, old: Option<&Json>, schema: &Schema, path: &Path, errors: &mut Errors) {
     if schema.has_rules {
         let mut judge = Judge { left: MOST_FOR_AN_OBJECT, patterns: Patterns::default(), errors };
-        // Out of budget, no further rule is checked: the error says so.
+        // If the budget runs out, an error has been added and the remaining rules are skipped.
         let _ = judge.value(value, Old { value: old, is_same: false }, schema, path);
     }
 }
 
-/// The old value of the same place.
+/// The old value at the same path.
 #[derive(Clone, Copy)]
 struct Old<'a> {
     value: Option<&'a Json>,
-    /// Whether nothing has changed here. Only rules about changes matter then, so that an object which a rule refuses
-    /// today can still be changed elsewhere.
+    /// Whether the value is unchanged. If so, only transition rules are evaluated, so that an object that violates a
+    /// newer rule can still be changed elsewhere.
     is_same: bool,
 }
 
-/// The budget is used up.
+/// The cost budget is exhausted.
 struct Exhausted;
 
 struct Judge<'a> {
@@ -158,8 +158,8 @@ impl Judge<'_> {
         Err(Exhausted)
     }
 
-    /// Returns the message that a rule's expression makes, if it is one that can be shown. The error says that the budget is
-    /// used up.
+    /// Evaluates a rule's `messageExpression`. Returns `None` if the result is not a usable message, and an error if
+    /// the budget is exhausted.
     fn message(&mut self, rule: &Rule, variables: Vec<(&str, Value)>) -> Result<Option<String>, String> {
         let Some(message) = &rule.message else { return Ok(None) };
         let (found, cost) = message.eval_with(variables, MOST_FOR_A_CALL, &mut self.patterns);
@@ -210,8 +210,8 @@ mod tests {
         errors.iter().map(ToString::to_string).collect()
     }
 
-    /// `self.all(x, x > 0)` costs 5 for each element, 1 for the list and 1 for the result: 199,999 elements are the most for
-    /// `PerCallLimit`, and ten such rules for `RuntimeCELCostBudget`.
+    /// `self.all(x, x > 0)` costs 5 per item, plus 1 for the list and 1 for the result. `PerCallLimit` therefore allows
+    /// 199,999 items, and `RuntimeCELCostBudget` allows ten such rules.
     #[test]
     fn the_budget_ends_where_that_of_kubernetes_does() {
         let rule = json!({"rule": "self.all(x, x > 0)"});

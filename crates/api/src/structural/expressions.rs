@@ -1,4 +1,4 @@
-//! Rules in CEL (`x-kubernetes-validations`): compiled with their schema, and checked on each value.
+//! Compiles the CEL rules (`x-kubernetes-validations`) of a schema.
 
 use std::sync::Arc;
 
@@ -9,33 +9,33 @@ use super::Schema;
 use super::declaration::declare;
 use super::field_path::field_path;
 
-/// The names of a value and of the one that it replaces.
+/// The variable names of the new value and the old value.
 pub(super) const SELF: &str = "self";
 pub(super) const OLD_SELF: &str = "oldSelf";
 
 /// The rules for one value.
 #[derive(Debug, Clone)]
 pub(super) struct Rules {
-    /// The value as the rules see it.
+    /// The CEL declaration of the value.
     pub(super) declaration: Arc<Declaration>,
     pub(super) all: Vec<Rule>,
 }
 
-/// A rule, compiled.
+/// A compiled rule.
 #[derive(Debug, Clone)]
 pub(super) struct Rule {
     pub(super) program: Program,
-    /// An expression for the message.
+    /// The compiled `messageExpression`.
     pub(super) message: Option<Program>,
-    /// Whether it is about a change: it applies only if there is an old value.
+    /// Whether this is a transition rule, which uses `oldSelf` and normally applies only if there is an old value.
     pub(super) is_transition: bool,
     pub(super) is_about_missing: bool,
-    /// The field that errors name, relative to the value.
+    /// The field path for errors, relative to the value.
     pub(super) field: String,
     pub(super) definition: ValidationRule,
 }
 
-/// The reason why a rule cannot be compiled.
+/// The error from compiling a rule or its `messageExpression`.
 #[derive(Debug)]
 pub(super) enum Wrong {
     Rule(String),
@@ -43,7 +43,7 @@ pub(super) enum Wrong {
 }
 
 impl Rule {
-    /// Compiles a rule for values of a schema.
+    /// Compiles a rule for the values of `schema`.
     pub(super) fn of(rule: &ValidationRule, schema: &Schema, data: &Arc<Declaration>) -> Result<Self, Wrong> {
         let is_about_missing = rule.optional_old_self == Some(true);
         let old = if is_about_missing { Variable::optional(OLD_SELF, data) } else { Variable::of(OLD_SELF, data) };
@@ -80,13 +80,14 @@ fn message(text: &str, variables: Vec<Variable>) -> Result<Option<Program>, Wron
     }
 }
 
-/// Returns the declaration of values within others: what these do not show may still have rules of its own.
+/// Returns the declaration of a nested value. A value that its parent's declaration does not expose may still have its
+/// own rules.
 pub(super) fn declared_below(schema: &Schema, known: Option<&Arc<Declaration>>) -> Option<Arc<Declaration>> {
     known.cloned().or_else(|| declare(schema, schema.is_resource))
 }
 
-/// Adds the rules to a compiled schema. A rule that was accepted and cannot be compiled is an error, because no value
-/// could be trusted without it.
+/// Adds the CEL rules to a compiled schema. Fails if a stored rule does not compile, because values cannot be validated
+/// without it.
 pub(super) fn attach(schema: &mut Schema, props: &JsonSchemaProps) -> Result<(), String> {
     attach_below(schema, props, declare(schema, true).as_ref())
 }
@@ -134,7 +135,8 @@ mod tests {
     use super::super::compile;
     use super::*;
 
-    /// Rules with the estimates that Kubernetes' own code makes of them (`tests/expressions.rs` compares its errors).
+    /// Rules with the cost estimates that Kubernetes' own code computes for them. `tests/expressions.rs` compares the
+    /// errors.
     const CASES: &str = include_str!("../../tests/expressions.jsonl");
 
     fn estimates(schema: &Schema) -> Vec<u64> {

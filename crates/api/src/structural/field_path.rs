@@ -1,8 +1,9 @@
-//! The field that a rule's errors name: `.spec.replicas`, `.labels['a.b']`.
+//! Parses the `fieldPath` of a CEL rule, such as `.spec.replicas` or `.labels['a.b']`.
 
 use super::Schema;
 
-/// Returns the path as errors show it; `None` if it leads to no field of the schema. Elements of lists have no path.
+/// Returns the path as shown in errors, or `None` if it does not name a field of the schema. A path cannot refer to
+/// list items.
 pub(super) fn field_path(path: &str, schema: &Schema) -> Option<String> {
     let (mut rest, mut schema, mut shown) = (path, schema, String::new());
     while !rest.is_empty() {
@@ -30,7 +31,7 @@ pub(super) fn field_path(path: &str, schema: &Schema) -> Option<String> {
     Some(shown)
 }
 
-/// Reads a name up to its quote and bracket, and returns it with what follows.
+/// Parses a quoted name up to the closing `']`. Returns the name and the remaining text.
 fn unquoted(text: &str) -> Option<(String, &str)> {
     let mut name = String::new();
     let mut letters = text.char_indices();

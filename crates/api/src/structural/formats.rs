@@ -1,4 +1,4 @@
-//! The formats of texts. Kubernetes checks those that it knows and ignores all others.
+//! String formats. Kubernetes validates the formats that it knows and ignores all others.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD;
 
 use crate::names;
 
-/// Whether a text has a format. Every text has a format that Kubernetes does not know.
+/// Returns whether `text` is valid for `format`. Any text is valid for a format that is not checked here.
 pub(super) fn is(format: &str, text: &str) -> bool {
     match format.replace('-', "").as_str() {
         "datetime" => text.parse::<jiff::Timestamp>().is_ok(),
@@ -32,7 +32,7 @@ pub(super) fn is(format: &str, text: &str) -> bool {
     }
 }
 
-/// Whether Kubernetes knows a format of texts.
+/// Returns whether Kubernetes knows the string format `format`.
 pub(super) fn is_known(format: &str) -> bool {
     matches!(
         format.replace('-', "").as_str(),
@@ -86,7 +86,7 @@ fn is_mac(text: &str) -> bool {
         && parts.iter().all(|part| part.len() == 2 && part.bytes().all(|digit| digit.is_ascii_hexdigit()))
 }
 
-/// Five groups of hexadecimal digits, with or without hyphens between them.
+/// Returns whether `text` is five groups of hexadecimal digits, with optional hyphens between them.
 fn is_uuid(text: &str, version: Option<u8>) -> bool {
     let mut rest = text.as_bytes();
     for (group, length) in [8usize, 4, 4, 4, 12].into_iter().enumerate() {

@@ -1,4 +1,4 @@
-//! Elements that lists have twice.
+//! Finds duplicate items in lists.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use super::{ListType, Schema};
 use crate::field::{Errors, Path};
 
-/// Reports elements that a list of type "set" or "map" has twice, wherever it is in the value.
+/// Reports the duplicate items of every list of type `set` or `map` in `value`.
 pub fn check_lists(value: &Value, schema: &Schema, path: &Path, errors: &mut Errors) {
     if !schema.has_keyed_lists {
         return;
@@ -50,7 +50,7 @@ fn check_map(items: &[Value], keys: &[String], path: &Path, errors: &mut Errors)
     report_repeated(&identities, path, errors);
 }
 
-/// Reports the second of equal values, and no further ones.
+/// Reports the second occurrence of each value, but no later ones.
 fn report_repeated(values: &[Value], path: &Path, errors: &mut Errors) {
     let mut seen: BTreeMap<String, usize> = BTreeMap::new();
     for (index, value) in values.iter().enumerate() {

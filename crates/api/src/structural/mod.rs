@@ -1,8 +1,8 @@
-//! Structural schemas: how the objects of a custom kind are pruned, filled in and checked.
+//! Structural schemas: prunes, defaults and validates custom resources.
 //!
-//! A schema is compiled once for each change of its definition. `rules` says which schemas are structural; compiling
-//! one that is not gives an error. Every walk goes over the value and the schema side by side, so its cost is that of the
-//! value.
+//! A schema is compiled once for each change to its CRD. `rules` defines which schemas are structural, and compiling
+//! any other schema fails. Every operation walks the value and the schema together, so its cost is proportional to the
+//! size of the value.
 
 mod check;
 mod compile;
@@ -31,38 +31,38 @@ pub use rules::{Accepted, unrecognized_formats, validate, validate_again};
 
 use check::Elements;
 
-/// A schema, compiled.
+/// A compiled schema.
 #[derive(Debug, Clone, Default)]
 pub struct Schema {
-    /// The types that a value may have; empty for any.
+    /// The allowed types. If empty, any type is allowed.
     types: Vec<Type>,
-    /// Whether null is a value.
+    /// Whether null is a valid value.
     nullable: bool,
-    /// The value of a field that is left out.
+    /// The default for a missing field.
     default: Option<Value>,
-    /// The fields of an object.
+    /// The schemas of an object's fields.
     properties: BTreeMap<String, Self>,
-    /// The other fields of an object, if it may have others.
+    /// The `additionalProperties` of an object.
     additional: Option<Additional>,
-    /// The elements of a list.
+    /// The schema of a list's items.
     items: Option<Box<Self>>,
-    /// Whether fields that the schema does not name are kept.
+    /// Whether unknown fields are preserved.
     preserves_unknown: bool,
-    /// Whether the value is an object with apiVersion, kind and metadata.
+    /// Whether the value is an embedded resource, with `apiVersion`, `kind` and `metadata`.
     is_resource: bool,
     list: ListType,
-    /// Whether server-side apply takes the fields or the keys for one value.
+    /// Whether server-side apply treats the object or map as a single value.
     is_atomic: bool,
-    /// Whether a list is told apart by its elements, here or below.
+    /// Whether this schema or a nested one is a list of type `set` or `map`.
     has_keyed_lists: bool,
     limits: Limits,
-    /// The rules in CEL for the value.
+    /// The CEL rules for the value.
     rules: Option<Arc<expressions::Rules>>,
-    /// Whether there are rules, here or below.
+    /// Whether this schema or a nested one has CEL rules.
     has_rules: bool,
 }
 
-/// A type of JSON values.
+/// A JSON type.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Type {
     Object,
@@ -73,28 +73,28 @@ enum Type {
     Boolean,
 }
 
-/// The fields that a schema does not name.
+/// The constraints on fields that are not in `properties`.
 #[derive(Debug, Clone)]
 struct Additional {
-    /// `None`: any value.
+    /// The schema of the fields, or `None` for any value.
     schema: Option<Box<Schema>>,
-    /// Whether there may be such fields.
+    /// Whether such fields are allowed.
     allowed: bool,
 }
 
-/// How the elements of a list are told apart.
+/// How the items of a list are identified (`x-kubernetes-list-type`).
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 enum ListType {
-    /// They are not.
+    /// Items have no identity.
     #[default]
     Atomic,
-    /// By their values.
+    /// Items are identified by their values.
     Set,
-    /// By these fields.
+    /// Items are identified by these fields.
     Map(Vec<String>),
 }
 
-/// The limits of a value.
+/// The validation constraints of a value.
 #[derive(Debug, Clone, Default)]
 struct Limits {
     format: String,
@@ -116,37 +116,37 @@ struct Limits {
     not: Option<Box<Schema>>,
 }
 
-/// The largest or the smallest number.
+/// A numeric maximum or minimum.
 #[derive(Debug, Clone, Copy)]
 struct Bound {
     value: f64,
     exclusive: bool,
 }
 
-/// A regular expression and its text.
+/// A compiled regular expression and its source.
 #[derive(Debug, Clone)]
 struct Pattern {
     text: String,
     regex: Regex,
 }
 
-/// The parts of a value that have owners of their own in server-side apply.
+/// The parts of a value that server-side apply owns separately.
 #[derive(Debug)]
 pub(crate) enum Parts<'a> {
-    /// It has none.
+    /// The value is atomic.
     Whole,
-    /// Its fields.
+    /// The fields of an object.
     Fields,
-    /// Its keys, with the schema of their values.
+    /// The keys of a map, with the schema of its values.
     Keys(Option<&'a Schema>),
-    /// The elements of a list, which these fields tell apart.
+    /// The items of an associative list, with the key fields and the item schema.
     Elements(&'a [String], &'a Schema),
-    /// The values of a list.
+    /// The items of a set.
     Values,
 }
 
 impl Schema {
-    /// Returns the parts that have owners of their own.
+    /// Returns the parts that server-side apply owns separately.
     pub(crate) fn parts(&self) -> Parts<'_> {
         let is_object = self.types == [Type::Object] || (self.types.is_empty() && !self.properties.is_empty());
         match (&self.list, self.items.as_deref()) {
@@ -159,12 +159,12 @@ impl Schema {
         }
     }
 
-    /// Whether the value is an object with metadata of its own.
+    /// Returns whether the value is an embedded resource with its own metadata.
     pub(crate) fn is_resource(&self) -> bool {
         self.is_resource
     }
 
-    /// Returns the value of a field that is left out.
+    /// Returns the default for a missing field.
     pub(crate) fn default_value(&self) -> Option<&Value> {
         self.default.as_ref()
     }
@@ -175,36 +175,36 @@ impl Schema {
         self.properties.get(name).or_else(additional)
     }
 
-    /// Returns the schemas directly within this one.
+    /// Returns the directly nested schemas.
     fn below(&self) -> impl Iterator<Item = &Self> {
         let more = self.additional.as_ref().and_then(|more| more.schema.as_deref());
         self.properties.values().chain(self.items.as_deref()).chain(more)
     }
 
-    /// The name of the type; empty if there are several.
+    /// Returns the name of the type, or an empty string unless there is exactly one.
     fn type_name(&self) -> &'static str {
         if let [kind] = self.types.as_slice() { kind.name() } else { "" }
     }
 
-    /// Whether a field may be left out and gets a value then, anywhere below.
+    /// Returns whether this schema or a nested one has a default.
     #[must_use]
     pub fn has_defaults(&self) -> bool {
         self.default.is_some() || self.below().any(Self::has_defaults)
     }
 
-    /// Whether there are rules in CEL, here or below.
+    /// Returns whether this schema or a nested one has CEL rules.
     #[must_use]
     pub fn has_rules(&self) -> bool {
         self.has_rules
     }
 
-    /// Returns the schema at a path of field names; `None` if the path leads elsewhere.
+    /// Returns the schema at a path of property names, or `None` if there is no such property.
     #[must_use]
     pub fn at(&self, path: &[&str]) -> Option<&Self> {
         path.iter().try_fold(self, |schema, name| schema.properties.get(*name))
     }
 
-    /// Whether values are strings, booleans or integers, by which field selectors can choose.
+    /// Returns whether the type is string, boolean or integer, which field selectors support.
     #[must_use]
     pub fn is_selectable(&self) -> bool {
         matches!(self.types.as_slice(), [Type::String | Type::Boolean | Type::Integer])

@@ -1,23 +1,23 @@
-//! Removes the fields that a schema does not name.
+//! Removes the fields that are not in a schema.
 
 use serde_json::{Map, Value};
 
 use super::Schema;
 use super::check::shortened;
 
-/// How many of the removed fields are named.
+/// The maximum number of removed fields whose paths are returned.
 const MAX_REMOVED: usize = 256;
 
-/// Whether a value is a whole object of the API, so that its apiVersion, kind and metadata need no schema.
+/// Whether a value is a complete API object, whose `apiVersion`, `kind` and `metadata` need no schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Root {
-    /// It is.
+    /// The value is a complete object.
     Resource,
-    /// It is a value within one.
+    /// The value is nested in an object.
     Value,
 }
 
-/// Removes the fields that the schema does not name, and returns their paths: `spec.foo`, `spec.list[0].bar`.
+/// Removes the fields that are not in the schema and returns their paths, such as `spec.foo` and `spec.list[0].bar`.
 pub fn prune(value: &mut Value, schema: &Schema, root: Root) -> Vec<String> {
     let mut walk = Walk { path: String::new(), removed: Vec::new() };
     walk.value(value, Some(schema), root == Root::Resource || schema.is_resource);
@@ -25,7 +25,7 @@ pub fn prune(value: &mut Value, schema: &Schema, root: Root) -> Vec<String> {
     walk.removed
 }
 
-/// Whether a field of a resource needs no schema.
+/// Returns whether a field of a resource is preserved without a schema.
 fn is_meta(name: &str) -> bool {
     matches!(name, "apiVersion" | "kind" | "metadata")
 }
@@ -41,7 +41,7 @@ impl Walk {
             Value::Object(fields) => self.object(fields, schema, is_resource),
             Value::Array(items) => {
                 let element = schema.and_then(|schema| schema.items.as_deref());
-                // Below a value that keeps what it has, so does an element without a schema.
+                // If a list preserves unknown fields, so do its items that have no schema.
                 if element.is_none() && schema.is_some_and(|schema| schema.preserves_unknown) {
                     return;
                 }

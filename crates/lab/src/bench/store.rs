@@ -32,7 +32,7 @@ pub enum Workload {
     StaleGet,
     /// List the current state of all objects.
     Range,
-    /// Watch an object that one more client updates without pause; measures the time from the update to each watcher.
+    /// Watch an object that another client updates continuously, and measure the time from each update to each watcher.
     Watch,
 }
 
@@ -83,7 +83,7 @@ pub struct Report {
 pub struct MemberCost {
     /// The apiserver's name.
     pub member: MemberName,
-    /// Whether it was the leader.
+    /// Whether the apiserver was the leader.
     pub leads: bool,
     /// The CPU time per operation, in microseconds.
     pub cpu_micros_per_operation: f64,

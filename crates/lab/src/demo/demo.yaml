@@ -1,8 +1,8 @@
 name: demo
 title: Both leaders are killed in the middle of a rollout under load
 explain: |
-  A Deployment rolls from v1 to v2 while clients send requests without a pause. In the middle, the leading apiserver and the
-  leading controller-manager are killed. The rollout goes on, no request fails, and no invariant breaks.
+  A Deployment rolls out from v1 to v2 while clients send requests continuously. Halfway through, the leading apiserver
+  and the leading controller-manager are killed. The rollout continues, no request fails, and no invariant is violated.
 cluster: {links: false}
 arms:
 - name: default

@@ -308,7 +308,7 @@ impl ArmStage {
     /// Sends `directive` to all faults of the arm.
     pub fn order(&self, order: Order) {
         for orders in self.orders.values() {
-            // Never weaken a directive: a fault that was told to heal must heal.
+            // Never weaken a directive: once a fault is directed to heal, it must heal.
             orders.send_if_modified(|given| std::mem::replace(given, (*given).max(order)) != *given);
         }
     }

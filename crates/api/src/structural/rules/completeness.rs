@@ -1,17 +1,18 @@
-//! Whatever logic restricts must be defined outside of it.
+//! Checks that every field that `allOf`, `anyOf`, `oneOf` or `not` restricts is also defined outside of them.
 
 use squall_proto::apiextensions::v1::JsonSchemaProps;
 
 use crate::field::{Errors, Path};
 
-/// A schema that defines values, with the place where it is or should be.
+/// The schema that defines a value, if it exists, and the path where it is expected.
 #[derive(Clone, Copy)]
 struct Defined<'a> {
     schema: Option<&'a JsonSchemaProps>,
     path: &'a Path,
 }
 
-/// Checks that every field and list that logic at the root restricts is defined. Kubernetes: that below is not checked.
+/// Checks that every field and list that the root's logical junctors restrict is defined. As in Kubernetes, junctors
+/// below the root are not checked.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     check_logic(schema, Defined { schema: Some(schema), path }, path, errors);
 }

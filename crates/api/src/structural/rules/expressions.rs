@@ -1,4 +1,4 @@
-//! The rules in CEL of a definition: each must compile, and none may cost more than Kubernetes allows.
+//! Validates the CEL rules of a CRD: each rule must compile and stay within the Kubernetes cost limits.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -14,14 +14,14 @@ use super::super::expressions::{Rule, Wrong, declared_below};
 use super::Accepted;
 use crate::field::{Errors, Path};
 
-/// The most that one rule may cost for an object, and all rules together, by their estimates.
+/// The limits on the estimated cost of one rule and of all rules together.
 const MOST_FOR_A_RULE: u64 = 10_000_000;
 const MOST_FOR_ALL: u64 = 100_000_000;
-/// Rules that take a hundredth of it are named when it is exceeded, the most expensive first.
+/// When the total limit is exceeded, the errors name the most expensive rules that cost at least this much.
 const CONTRIBUTION: u64 = MOST_FOR_ALL / 100;
 const MOST_NAMED: usize = 4;
 
-/// Checks the rules of a schema that has the right form.
+/// Validates the CEL rules of a structural schema.
 pub(super) fn check(props: &JsonSchemaProps, accepted: Accepted, path: &Path, errors: &mut Errors) {
     if !super::has_rules(props) {
         return;
@@ -33,19 +33,19 @@ pub(super) fn check(props: &JsonSchemaProps, accepted: Accepted, path: &Path, er
     check.total(path);
 }
 
-/// Where a schema is.
+/// The location of a schema.
 #[derive(Clone)]
 struct Place {
     path: Path,
-    /// How often a value can be there; `None` if a list or a map around it has no limit.
+    /// The maximum number of values at this location, or `None` if an enclosing list or map is unbounded.
     times: Option<u64>,
-    /// The outermost list around it whose elements cannot be told apart: they have no old values.
+    /// The outermost enclosing list whose items have no identity, and therefore no old values.
     uncorrelated: Option<Path>,
 }
 
 struct Check<'a> {
     accepted: Accepted,
-    /// The cost of all rules.
+    /// The total estimated cost of all rules.
     cost: u64,
     contributors: Vec<(u64, Path)>,
     errors: &'a mut Errors,
@@ -98,7 +98,7 @@ impl Check<'_> {
     fn rule(&mut self, rule: &ValidationRule, schema: &Schema, data: &Arc<Declaration>, path: &Path, place: &Place) {
         let compiled = self.compiled(rule, schema, data, path);
         if let Some(compiled) = &compiled {
-            // Without limits around it, as often as the smallest value fits into a request.
+            // If unbounded, assume as many values as fit into a request at their minimum size.
             let room = MAX_REQUEST.checked_div(data.least_bytes.saturating_add(1)).unwrap_or(0);
             let times = place.times.unwrap_or(room);
             let cost = compiled.program.most_cost(data).saturating_mul(times);
@@ -123,7 +123,8 @@ impl Check<'_> {
         }
     }
 
-    /// Compiles a rule. One whose message alone is wrong counts all the same.
+    /// Compiles a rule. If only its `messageExpression` is invalid, returns the rule without it, so that its cost still
+    /// counts.
     fn compiled(
         &mut self,
         rule: &ValidationRule,
@@ -169,7 +170,7 @@ impl Check<'_> {
     }
 }
 
-/// Returns how many values a schema may have directly within it; `None` if there is no limit.
+/// Returns the maximum number of values directly within a schema, or `None` if it is unbounded.
 fn elements(props: &JsonSchemaProps) -> Option<u64> {
     let limit = match props.r#type.as_str() {
         "array" => props.max_items,
@@ -193,7 +194,7 @@ fn too_expensive(what: &str, cost: u64, most: u64) -> String {
     )
 }
 
-/// A rule as Kubernetes' errors show it.
+/// A rule in the form that Kubernetes prints in errors.
 #[derive(Serialize)]
 #[serde(rename_all = "PascalCase")]
 struct Shown<'a> {
@@ -232,7 +233,7 @@ mod tests {
         errors.iter().map(ToString::to_string).collect()
     }
 
-    /// A list of integers in 3 MiB has at most 1,572,863 of them. `self.l.all(x, x + 1 > x)` costs 7 for each, and 3.
+    /// A 3 MiB list holds at most 1,572,863 integers. `self.l.all(x, x + 1 > x)` costs 7 per item, plus 3.
     #[test]
     fn a_rule_that_was_accepted_may_cost_more() {
         let rule = json!({"rule": "self.l.all(x, x + 1 > x)"});

@@ -1,4 +1,4 @@
-//! The rules for lists whose elements are told apart.
+//! Validates `x-kubernetes-list-type` and `x-kubernetes-list-map-keys`.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,7 @@ use squall_proto::apiextensions::v1::JsonSchemaProps;
 
 use crate::field::{Errors, Path};
 
-/// Checks the type of a list, and that its elements fit it.
+/// Validates the list type, and checks that the item schema is compatible with it.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     let (list_type, keys) = (schema.x_kubernetes_list_type.as_deref(), &schema.x_kubernetes_list_map_keys);
     let place = path.child("x-kubernetes-list-type");

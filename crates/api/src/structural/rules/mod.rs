@@ -1,4 +1,5 @@
-//! The rules for schemas (Kubernetes: `ValidateCustomResourceDefinitionOpenAPISchema` and `ValidateStructural`).
+//! Validates the schemas of CRDs, like `ValidateCustomResourceDefinitionOpenAPISchema` and `ValidateStructural` in
+//! Kubernetes.
 
 mod completeness;
 mod expressions;
@@ -12,39 +13,40 @@ use squall_proto::apiextensions::v1::JsonSchemaProps;
 use super::formats;
 use crate::field::{Errors, Path};
 
-/// How deep a schema may be, and how many schemas it may have within it. A deeper one could not be read back from the
-/// store.
+/// The maximum depth of a schema and the maximum number of nested schemas. A deeper schema could not be read back from
+/// the store.
 const MAX_DEPTH: usize = 40;
 const MAX_SCHEMAS: usize = 65_536;
-/// Every pattern is kept as a program.
+/// The maximum number of patterns, each of which stays in memory as a compiled program.
 const MAX_PATTERNS: usize = 1_000;
 
-/// Whether the rules in CEL of a schema have been accepted before.
+/// Whether the CEL rules of a schema were accepted before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Accepted {
-    /// No: none may cost more than the limit for one rule.
+    /// The rules are new, so each must be within the per-rule cost limit.
     No,
-    /// Yes: only the limit for all rules counts, so that other estimates than those of their time do not refuse them.
+    /// The rules were accepted before. Only the total cost limit applies, so that a change in the estimates does not
+    /// reject them.
     Before,
 }
 
-/// Where a schema is.
+/// The position of a schema.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Level {
-    /// It is that of the whole object.
+    /// The schema of the whole object.
     Root,
-    /// It is that of the elements of a list.
+    /// The schema of a list's items.
     Item,
-    /// It is that of a field.
+    /// The schema of a field.
     Field,
 }
 
-/// Checks the schema of a custom kind.
+/// Validates the schema of a CRD.
 pub fn validate(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     validate_again(schema, Accepted::No, path, errors);
 }
 
-/// Checks the schema of a custom kind whose rules may have been accepted before.
+/// Validates the schema of a CRD whose rules may have been accepted before.
 pub fn validate_again(schema: &JsonSchemaProps, accepted: Accepted, path: &Path, errors: &mut Errors) {
     let mut counts = Counts::default();
     if !is_small(schema, 0, &mut counts) {
@@ -70,7 +72,7 @@ pub fn validate_again(schema: &JsonSchemaProps, accepted: Accepted, path: &Path,
     }
 }
 
-/// Calls `visit` with every schema directly within a schema.
+/// Calls `visit` with every directly nested schema.
 fn each_child<'a>(schema: &'a JsonSchemaProps, mut visit: impl FnMut(&'a JsonSchemaProps)) {
     if let Some(items) = &schema.items {
         items.schema.as_deref().into_iter().chain(&items.schemas).for_each(&mut visit);
@@ -85,7 +87,7 @@ fn each_child<'a>(schema: &'a JsonSchemaProps, mut visit: impl FnMut(&'a JsonSch
     schema.dependencies.values().filter_map(|dependency| dependency.schema.as_ref()).for_each(&mut visit);
 }
 
-/// Returns the formats of a schema, and of all within it, that nothing checks.
+/// Returns the unrecognized formats in a schema and its nested schemas.
 #[must_use]
 pub fn unrecognized_formats(schema: &JsonSchemaProps) -> Vec<String> {
     let known: &[&str] = match schema.r#type.as_str() {
@@ -100,14 +102,14 @@ pub fn unrecognized_formats(schema: &JsonSchemaProps) -> Vec<String> {
     found
 }
 
-/// Whether a schema, or one within it, has rules in CEL.
+/// Returns whether a schema or a nested schema has CEL rules.
 fn has_rules(schema: &JsonSchemaProps) -> bool {
     let mut found = !schema.x_kubernetes_validations.is_empty();
     each_child(schema, |child| found = found || has_rules(child));
     found
 }
 
-/// How many schemas and patterns there are.
+/// The numbers of schemas and patterns.
 #[derive(Default)]
 struct Counts {
     schemas: usize,
@@ -135,7 +137,7 @@ mod tests {
         errors.iter().map(ToString::to_string).collect()
     }
 
-    /// Checks the schema of a field `a`.
+    /// Validates `schema` as the schema of a field `a`.
     fn of_field(schema: Value) -> Vec<String> {
         found(json!({"type": "object", "properties": {"a": schema}}))
     }

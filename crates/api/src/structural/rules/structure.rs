@@ -1,4 +1,5 @@
-//! The invariants of a structural schema: each value has one type, and logic only restricts it.
+//! The invariants of a structural schema: each value has one type, and logical junctors (`allOf`, `anyOf`, `oneOf`,
+//! `not`) only restrict it.
 
 use serde_json::json;
 use squall_proto::apiextensions::v1::JsonSchemaProps;
@@ -99,7 +100,7 @@ fn check_resource(schema: &JsonSchemaProps, level: Level, path: &Path, errors: &
     }
 }
 
-/// Whether a schema of metadata says nothing but the form of names.
+/// Returns whether a `metadata` schema restricts only `name` and `generateName`.
 fn restricts_names_only(metadata: &JsonSchemaProps) -> bool {
     let mut rest = metadata.clone();
     rest.properties.retain(|name, _| name != "name" && name != "generateName");
@@ -108,7 +109,7 @@ fn restricts_names_only(metadata: &JsonSchemaProps) -> bool {
     rest == JsonSchemaProps::default()
 }
 
-/// Checks the parts of a schema that only restrict the value.
+/// Checks the pattern and the logical junctors of a schema.
 fn check_logic(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     let pattern = &schema.pattern;
     if !pattern.is_empty()
@@ -135,7 +136,7 @@ fn check_logic(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// Kubernetes: "anyOf" an integer and a string is the one place where logic may name types.
+/// Returns whether `schemas` is exactly integer and string. This is the only `anyOf` in which Kubernetes allows types.
 fn is_integer_or_string(schemas: &[JsonSchemaProps]) -> bool {
     let is = |name: &str| JsonSchemaProps { r#type: name.to_owned(), ..JsonSchemaProps::default() };
     schemas == [is("integer"), is("string")]
@@ -165,7 +166,7 @@ fn check_nested(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     }
 }
 
-/// The parts that define a value and do not restrict it.
+/// Returns the keywords that are forbidden inside a junctor, each with whether it is set and the required state.
 fn forbidden_parts(schema: &JsonSchemaProps) -> [(&'static str, bool, &'static str); 13] {
     let default = schema.default.as_ref().is_some_and(|default| default.raw != json!(null).to_string().as_bytes());
     [

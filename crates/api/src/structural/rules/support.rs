@@ -1,4 +1,4 @@
-//! The parts of OpenAPI that schemas may use.
+//! Checks that a schema uses only the supported subset of OpenAPI.
 
 use squall_proto::apiextensions::v1::{JsonSchemaProps, ValidationRule};
 
@@ -10,13 +10,13 @@ use crate::field::{Errors, Path};
 const TYPES: [&str; 6] = ["array", "boolean", "integer", "number", "object", "string"];
 const REASONS: [&str; 4] = ["FieldValueDuplicate", "FieldValueForbidden", "FieldValueInvalid", "FieldValueRequired"];
 
-/// The surroundings of a schema.
+/// The context in which a schema appears.
 #[derive(Clone)]
 pub(super) struct Context {
     is_root: bool,
-    /// It is within the type or the metadata of an object.
+    /// Whether the schema is within an object's `apiVersion`, `kind` or `metadata`.
     in_metadata: bool,
-    /// Why it may have no default.
+    /// The reason why the schema may not have a default, if any.
     no_default: Option<String>,
 }
 
@@ -34,7 +34,7 @@ impl Context {
     }
 }
 
-/// Checks a schema and everything within it.
+/// Checks a schema and all nested schemas.
 pub(super) fn check(schema: &JsonSchemaProps, path: &Path, context: Context, errors: &mut Errors) {
     check_parts(schema, path, &context, errors);
     check_extensions(schema, path, errors);
@@ -135,7 +135,7 @@ fn check_extensions(schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) 
     errors.one_of(&path.child("x-kubernetes-map-type"), map_type, &["atomic", "granular"]);
 }
 
-/// Checks the form of a rule; `expressions` checks its meaning.
+/// Checks the fields of a CEL rule. The `expressions` module compiles it.
 fn check_rule(rule: &ValidationRule, schema: &JsonSchemaProps, path: &Path, errors: &mut Errors) {
     let has_lines = |text: &str| text.contains(['\n', '\r']);
     let (text, message) = (rule.rule.trim(), rule.message.trim());

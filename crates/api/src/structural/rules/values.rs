@@ -1,4 +1,4 @@
-//! Defaults must be values that the schema allows.
+//! Checks that the defaults in a schema are valid for that schema.
 
 use squall_proto::apiextensions::v1::JsonSchemaProps;
 
