@@ -1,5 +1,5 @@
-//! The subcommands for files: `summary` and `restore` read a snapshot, `extract` makes one from a journal, and `tear` damages a
-//! log.
+//! The offline subcommands: `summary` and `restore` read a snapshot, `extract` creates one from a journal, and `tear`
+//! injects a torn write into a log.
 
 use std::io::Write;
 use std::path::PathBuf;
@@ -27,7 +27,7 @@ pub fn summary(args: &SummaryArgs) -> anyhow::Result<SnapshotSummary> {
     raft::summary(&args.file)
 }
 
-/// Writes a member's first data from a snapshot and summarizes it.
+/// Initializes a member's data directory from a snapshot, and summarizes the snapshot.
 pub fn restore(flags: &RestoreFlags) -> anyhow::Result<SnapshotSummary> {
     let folder = DataFolder::open(Arc::new(LocalDisk), &flags.data_dir, flags.id, Origin::New)?;
     let founders = flags.founder.iter().map(|founder| (founder.id, founder.url.clone())).collect();
@@ -37,7 +37,7 @@ pub fn restore(flags: &RestoreFlags) -> anyhow::Result<SnapshotSummary> {
 /// Arguments of `extract`.
 #[derive(Debug, Args)]
 pub struct ExtractArgs {
-    /// Folder with the files of a journal
+    /// Directory that contains the journal files
     journal: PathBuf,
     /// Snapshot file to write
     out: PathBuf,
@@ -46,7 +46,7 @@ pub struct ExtractArgs {
     revision: Option<u64>,
 }
 
-/// Makes a snapshot of the state that a journal has at a revision, and summarizes it.
+/// Writes a snapshot of a journal's state at a revision, and summarizes it.
 pub fn extract(args: &ExtractArgs) -> anyhow::Result<SnapshotSummary> {
     let place = || args.journal.display().to_string();
     let files = squall_process::journal::list(&args.journal).with_context(place)?;
@@ -63,7 +63,7 @@ pub struct TearArgs {
     data_dir: PathBuf,
 }
 
-/// Tears the log of a member, as a power cut in the middle of a write does.
+/// Injects a torn write into a member's log, as a power loss during a write would.
 pub fn tear(args: &TearArgs) -> anyhow::Result<()> {
     Ok(raft::tear(&LocalDisk, &DataFolder::log_of(&args.data_dir))?)
 }
@@ -77,7 +77,7 @@ pub fn report(result: anyhow::Result<SnapshotSummary>) -> ExitCode {
     }))
 }
 
-/// Prints an error on standard error.
+/// Converts a result to an exit code, and prints any error on standard error.
 pub fn ended(result: anyhow::Result<()>) -> ExitCode {
     match result {
         Ok(()) => ExitCode::SUCCESS,

@@ -15,7 +15,7 @@ use squall_proto::schema::{self, Message};
 pub struct Field {
     /// Name in a field selector.
     pub name: &'static str,
-    /// Whether the index finds objects by it.
+    /// Whether the field is indexed.
     pub indexed: bool,
     numbers: Vec<u32>,
 }
@@ -25,7 +25,7 @@ fn names(kind: Kind) -> &'static [(&'static str, bool)] {
     match kind {
         Kind::Pod => &[("spec.nodeName", true), ("status.phase", true), ("status.podIP", false)],
         Kind::Event => &[
-            // One term finds them, and each costs every event.
+            // Only one field is indexed: it narrows a lookup enough, and each indexed field adds cost to every event.
             ("involvedObject.kind", false),
             ("involvedObject.namespace", false),
             ("involvedObject.name", true),
@@ -51,7 +51,7 @@ static FIELDS: LazyLock<BTreeMap<Kind, Vec<Field>>> = LazyLock::new(|| {
     Kind::ALL.iter().map(of_kind).collect()
 });
 
-/// The fields of custom objects, whose metadata have the same place as those of all others.
+/// The fields of custom objects. Their metadata has the same field numbers as that of built-in kinds.
 static CUSTOM: LazyLock<Vec<Field>> = LazyLock::new(|| {
     let field = |(name, indexed): &(&'static str, bool)| {
         Some(Field { name, indexed: *indexed, numbers: numbers(Kind::Pod.info().message, name)? })
@@ -62,16 +62,16 @@ static CUSTOM: LazyLock<Vec<Field>> = LazyLock::new(|| {
 /// Returns the protobuf field numbers along a field path.
 fn numbers(message: &str, path: &str) -> Option<Vec<u32>> {
     let mut message = Message::find(message);
-    let mut numbers = Vec::new();
+    let mut found = Vec::new();
     for name in path.split('.') {
         let field = message?.field(name)?;
-        numbers.push(field.number);
+        found.push(field.number);
         message = match field.kind {
             schema::Kind::Message(index) => schema::MESSAGES.get(index),
             _ => None,
         };
     }
-    Some(numbers)
+    Some(found)
 }
 
 /// Returns all fields of a kind that can be read without decoding.
@@ -101,7 +101,7 @@ impl Field {
 }
 
 const METADATA: u32 = 1;
-/// The version of a custom object.
+/// The field number of a custom object's stored version.
 const VERSION: u32 = 3;
 const LABELS: u32 = 11;
 const MAP_KEY: u32 = 1;
@@ -121,7 +121,7 @@ pub fn labels(value: &[u8]) -> Result<Labels, Error> {
     Ok(labels)
 }
 
-/// Calls `take` with each label of a stored object.
+/// Calls `visit` with each label of a stored object.
 pub fn for_each_label<'a>(value: &'a [u8], mut take: impl FnMut(&'a str, &'a str)) -> Result<(), Error> {
     let Some(metadata) = last(value, METADATA)? else { return Ok(()) };
     each(metadata, |number, entry| {
@@ -145,14 +145,14 @@ fn last(message: &[u8], wanted: u32) -> Result<Option<&[u8]>, Error> {
     Ok(found)
 }
 
-/// Calls `take` with the number and the content of each length-delimited field.
+/// Calls `visit` with the number and the content of each length-delimited field.
 fn each<'a>(mut message: &'a [u8], mut take: impl FnMut(u32, &'a [u8]) -> Result<(), Error>) -> Result<(), Error> {
     while !message.is_empty() {
         let (number, wire) = decode_key(&mut message).map_err(unreadable)?;
         if wire == WireType::LengthDelimited {
             let length = decode_varint(&mut message).map_err(unreadable)?;
             let length = usize::try_from(length).map_err(unreadable)?;
-            let (content, rest) = message.split_at_checked(length).ok_or_else(|| unreadable("a field is cut off"))?;
+            let (content, rest) = message.split_at_checked(length).ok_or_else(|| unreadable("a field is truncated"))?;
             message = rest;
             take(number, content)?;
         } else {

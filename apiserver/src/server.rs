@@ -54,15 +54,15 @@ pub struct Setup {
     pub clock: Clock,
     /// The cluster's CA (PEM), if there is one.
     pub ca: Option<String>,
-    /// How much of the journal to keep in the member's folder, in bytes; 0 for none.
+    /// The maximum size of the journal in the member's data directory, in bytes; 0 disables it.
     pub journal_bytes: u64,
-    /// Whether to refuse every write.
+    /// Whether to reject all writes.
     pub read_only: bool,
-    /// Whether to create no more than Kubernetes' apiserver does alone.
+    /// Whether to create only what kube-apiserver creates without controllers.
     pub bare: bool,
-    /// The key of service accounts' tokens, if there is one.
+    /// The signing key for service account tokens, if configured.
     pub tokens: Option<Tokens>,
-    /// Where heavy writes run; `None` for the thread of everything else.
+    /// The runtime for heavy writes; `None` runs them on the main thread.
     pub heavy: Option<Handle>,
 }
 
@@ -124,7 +124,7 @@ async fn serve_here(flags: ApiserverFlags, stopping: CancellationToken) -> anyho
     run(setup, incoming, stopping).await
 }
 
-/// Opens another door, for clients whose certificates are not the cluster's.
+/// Opens an additional listener for test suites, whose clients have certificates from a different CA.
 async fn door(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpListener, ServerConfig)> {
     let file = |name| certificates.join(name);
     let files = TlsFlags { ca: file("ca.crt"), cert: file("server.crt"), key: file("server.key") };
@@ -133,7 +133,7 @@ async fn door(address: SocketAddr, certificates: &Path) -> anyhow::Result<(TcpLi
 }
 
 fn read_key(path: &Path) -> anyhow::Result<Tokens> {
-    Tokens::of_key(&tls::key_der(path)?).with_context(|| format!("the key is {}", path.display()))
+    Tokens::of_key(&tls::key_der(path)?).with_context(|| format!("loading the key {}", path.display()))
 }
 
 /// Serves all incoming connections, over gRPC and HTTP.

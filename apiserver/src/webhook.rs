@@ -1,4 +1,4 @@
-//! Calls a webhook, which is a service of the user's, over HTTPS: by its URL, or by a service in the cluster.
+//! Calls a user's webhook over HTTPS, by URL or through a Service in the cluster.
 
 use std::io;
 use std::net::SocketAddr;
@@ -20,28 +20,28 @@ use tokio::time::{Instant, timeout_at};
 use crate::keys;
 use crate::registry::{Registry, decode_stored};
 
-/// The longest answer. Converted objects may be larger than those that were sent.
+/// The maximum size of a response. Converted objects may be larger than the originals.
 const MAX_ANSWER: usize = 64 << 20;
 
-/// The message of a client in Go for an answer that does not come in time.
+/// The timeout error of a Go client.
 const TOO_LATE: &str = "context deadline exceeded";
 
-/// Where a service is.
+/// The resolved location of a webhook.
 struct Target {
-    /// The name in its certificate.
+    /// The server name to verify in the certificate.
     name: String,
     address: SocketAddr,
     path: String,
 }
 
 impl Target {
-    /// Returns a problem in the words of Kubernetes.
+    /// Formats an error as Kubernetes' HTTP client does.
     fn problem(&self, error: &dyn std::fmt::Display) -> String {
         format!("Post \"https://{}:{}{}\": {error}", self.name, self.address.port(), self.path)
     }
 }
 
-/// Sends a document to the service, and returns its answer. The error is a text for the user.
+/// Posts a document to a webhook and returns the response body. The error is a message for the client.
 pub async fn call(
     registry: &Registry,
     client: &WebhookClientConfig,
@@ -55,15 +55,16 @@ pub async fn call(
             found.unwrap_or_else(|_| Err(format!("Post {url:?}: {TOO_LATE}")))?
         }
         (None, Some(service)) => by_service(registry, service)?,
-        (None, None) => return Err("it has neither a URL nor a service".to_owned()),
+        (None, None) => return Err("the webhook has neither a URL nor a service".to_owned()),
     };
-    // Kubernetes: the service learns how much time it has.
+    // As in Kubernetes, the timeout is passed to the webhook.
     target.path = timed(&target.path, patience);
     let called = timeout_at(deadline, post(registry, &target, &client.ca_bundle, document)).await;
     called.unwrap_or_else(|_| Err(target.problem(&TOO_LATE)))
 }
 
-/// Adds the time that a service has to its path: `/validate?timeout=10s`. Kubernetes: the path is cleaned as that of a file.
+/// Appends the timeout to a path: `/validate?timeout=10s`. As in Kubernetes, the path is first cleaned like a file
+/// path.
 fn timed(path: &str, patience: Duration) -> String {
     let (path, query) = path.split_once('?').unwrap_or((path, ""));
     let mut parts = Vec::new();
@@ -93,13 +94,13 @@ async fn post(registry: &Registry, target: &Target, ca: &[u8], document: &Value)
     let answering = async {
         let answer = sender.send_request(request).await.map_err(|error| problem(&error))?;
         if !answer.status().is_success() {
-            return Err(problem(&format!("the server answered {}", answer.status())));
+            return Err(problem(&format!("the server responded with {}", answer.status())));
         }
         let body = Limited::new(answer.into_body(), MAX_ANSWER).collect().await.map_err(|error| problem(&error))?;
         Ok(body.to_bytes())
     };
     tokio::pin!(answering);
-    // The connection must be driven, and ends with the answer.
+    // Drive the connection until the response is complete.
     tokio::select! {
         answer = &mut answering => answer,
         ended = connection => match ended {

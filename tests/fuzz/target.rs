@@ -1,4 +1,4 @@
-//! Every target: it feeds the decoder that has its name. See `tests/decoders`.
+//! The source of every fuzz target: runs the decoder with the binary's name. See `tests/decoders`.
 
 #![no_main]
 

@@ -36,10 +36,10 @@ pub fn check_binding(pod: &ResourceRef, Binding { metadata, target }: &Binding) 
 /// Returns the pod with the binding's node, annotations and labels applied.
 pub fn bound(pod: &Pod, Binding { metadata, target }: &Binding, now: Timestamp) -> Result<Pod, Error> {
     meta::validate_update(Kind::Pod, metadata, &pod.metadata)?;
-    let mut bound = bind(pod, &target.name, now)?;
-    bound.metadata.annotations.extend(metadata.annotations.clone());
-    bound.metadata.labels.extend(metadata.labels.clone());
-    Ok(bound)
+    let mut updated = bind(pod, &target.name, now)?;
+    updated.metadata.annotations.extend(metadata.annotations.clone());
+    updated.metadata.labels.extend(metadata.labels.clone());
+    Ok(updated)
 }
 
 #[cfg(test)]

@@ -110,13 +110,13 @@ fn missing(
     name: &str,
 ) -> Result<(), Error> {
     let refused = |detail: &str| Err(Error::refused(info.group, info.plural, name, detail));
-    let Some(missing) = break_down(rules).and_then(|single| uncovered(held, single)) else {
+    let Some(not_held) = break_down(rules).and_then(|single| uncovered(held, single)) else {
         return refused("the role has too many rules to compare with the user's permissions");
     };
-    if missing.is_empty() {
+    if not_held.is_empty() {
         return Ok(());
     }
-    let texts: BTreeSet<String> = compact(missing).iter().map(access::text).collect();
+    let texts: BTreeSet<String> = compact(not_held).iter().map(access::text).collect();
     let texts: Vec<String> = texts.into_iter().collect();
     let groups: Vec<String> = caller.groups().iter().map(|group| format!("{group:?}")).collect();
     refused(&format!(

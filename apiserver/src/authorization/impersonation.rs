@@ -30,7 +30,7 @@ pub fn acting(caller: Caller, headers: &HeaderMap, may: impl Fn(&Action<'_>) -> 
             Ok(caller)
         };
     };
-    let acting = acting_as(&caller, &user, &groups, &may)?;
+    let impersonated = acting_as(&caller, &user, &groups, &may)?;
     let uid = headers.get(UID).map(text).transpose()?.unwrap_or_default();
     let takes_on = |resource, subresource: &str, name: &str| {
         let target = Target::Resource { group: IDENTITIES, resource, subresource, namespace: "", name };
@@ -45,7 +45,7 @@ pub fn acting(caller: Caller, headers: &HeaderMap, may: impl Fn(&Action<'_>) -> 
             takes_on("userextras", &key, &text(value)?)?;
         }
     }
-    Ok(acting.with_uid(&uid))
+    Ok(impersonated.with_uid(&uid))
 }
 
 /// Authorizes `caller` to impersonate `user` with `groups`, and returns the impersonated caller.
@@ -78,8 +78,8 @@ fn permitted(caller: &Caller, target: Target<'_>, may: impl Fn(&Action<'_>) -> b
 const IDENTITIES: &str = "authentication.k8s.io";
 
 fn text(value: &HeaderValue) -> Result<String, Error> {
-    let text = value.to_str().map(str::to_owned);
-    text.map_err(|_| Error::bad_request("an impersonation header contains a non-ASCII character"))
+    let result = value.to_str().map(str::to_owned);
+    result.map_err(|_| Error::bad_request("an impersonation header contains a non-ASCII character"))
 }
 
 #[cfg(test)]

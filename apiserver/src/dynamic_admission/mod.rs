@@ -1,6 +1,6 @@
 //! Dynamic admission: user-defined webhooks and policies that mutate requests, reject them or add warnings.
 //!
-//! `handlers/admitted.rs` runs them before a write. `rules` matches requests, `request` builds the admission request,
+//! `handlers/slow_path.rs` runs them before a write. `rules` matches requests, `request` builds the admission request,
 //! `webhook` parses webhook responses, and `policy` evaluates CEL expressions (`conditions`). All of these modules are
 //! pure.
 
@@ -153,12 +153,12 @@ impl<'a> Admission<'a> {
     /// Reads all configurations of a kind, sorted by name.
     fn read<T: DeserializeOwned>(&self, plural: &str, field: &str) -> Result<Vec<(String, T)>, Error> {
         let found = kept(&self.registry.member().view().state(), (GROUP, plural), "")?;
-        let read = |object: KeptObject| {
+        let parse = |object: KeptObject| {
             let json = object.at(field).cloned().unwrap_or_default();
             // Validation has already rejected configurations that cannot be parsed.
-            serde_json::from_value(json).ok().map(|read| (object.metadata.name, read))
+            serde_json::from_value(json).ok().map(|config| (object.metadata.name, config))
         };
-        Ok(found.into_iter().filter_map(read).collect())
+        Ok(found.into_iter().filter_map(parse).collect())
     }
 
     fn webhooks(&self, plural: &str) -> Result<Vec<Webhook>, Error> {
@@ -180,13 +180,13 @@ impl<'a> Admission<'a> {
 
     /// Converts both objects to the `served` version, as JSON.
     async fn shown(&self, pair: Pair<'_>, served: &Served) -> Result<[Json; 2], Error> {
-        let mut shown = [Json::Null, Json::Null];
-        for (place, object) in shown.iter_mut().zip([pair.new, pair.old]) {
+        let mut objects = [Json::Null, Json::Null];
+        for (place, object) in objects.iter_mut().zip([pair.new, pair.old]) {
             if let Some(object) = object {
                 *place = convert_one(self.registry, object.clone(), served).await?.to_json();
             }
         }
-        Ok(shown)
+        Ok(objects)
     }
 
     fn values(&self, [new, old]: &[Json; 2], request: &Json) -> Values {

@@ -160,8 +160,8 @@ impl Policy {
         for variable in &self.variables {
             // A variable that fails to evaluate is left unset, so the error appears where it is used. Kubernetes
             // evaluates variables lazily.
-            let known = values.clone().with(VARIABLES, Value::Map(Arc::new(variables.clone())));
-            if let Ok(value) = known.eval(&variable.expression, scope, Wanted::Any) {
+            let context = values.clone().with(VARIABLES, Value::Map(Arc::new(variables.clone())));
+            if let Ok(value) = context.eval(&variable.expression, scope, Wanted::Any) {
                 variables.insert(Key::String(variable.name.as_str().into()), value);
             }
         }

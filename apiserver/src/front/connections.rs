@@ -92,10 +92,10 @@ where
     S: Service<Request<Patient<Incoming>>, Response = Response<Body>, Error = Infallible> + Clone + Send + 'static,
     S::Future: Send + 'static,
 {
-    let connected = connection.connect_info();
+    let peer = connection.connect_info();
     let answered = service_fn(move |request: Request<Incoming>| {
-        let (connected, serving) = (connected.clone(), serving.clone());
-        async move { Ok::<_, Infallible>(authenticated(serving, &connected, request).await) }
+        let (peer, serving) = (peer.clone(), serving.clone());
+        async move { Ok::<_, Infallible>(authenticated(serving, &peer, request).await) }
     });
     let mut server = Builder::new(TokioExecutor::new());
     server

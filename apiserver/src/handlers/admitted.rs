@@ -173,9 +173,9 @@ impl Handlers {
     }
 
     fn object(&self, stored: &ResourceRef, reply: &Reply) -> Result<Object, Error> {
-        let mut object = Object::from_any(&reply.object)?;
-        object.follow(stored.version.as_ref());
-        Ok(object)
+        let mut decoded = Object::from_any(&reply.object)?;
+        decoded.follow(stored.version.as_ref());
+        Ok(decoded)
     }
 }
 

@@ -41,8 +41,8 @@ pub(super) fn first_roles() -> Vec<Object> {
     roles.into_iter().map(Object::from).collect()
 }
 
-fn words(words: &[&str]) -> Vec<String> {
-    words.iter().map(|word| (*word).to_owned()).collect()
+fn words(values: &[&str]) -> Vec<String> {
+    values.iter().map(|word| (*word).to_owned()).collect()
 }
 
 fn rule(verbs: &[&str], groups: &[&str], resources: &[&str]) -> PolicyRule {

@@ -36,7 +36,7 @@ impl Registry {
         options: &WriteOptions,
     ) -> Result<Written, Error> {
         if self.is_read_only() {
-            return Err(Error::bad_request("this is the replay of a journal: it is read-only"));
+            return Err(Error::bad_request("this is the replay of a journal: nothing in it can be changed"));
         }
         if options.dry_run {
             let state = self.member().view().state();

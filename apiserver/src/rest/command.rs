@@ -8,7 +8,7 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use serde_json::{Value, json};
 use squall_api::Error;
-use squall_proto::squall::cri::v1::exec_output::Output as Piece;
+use squall_proto::squall::cri::v1::exec_output::Output as OutputChunk;
 use tokio::sync::mpsc;
 
 use super::query::Query;
@@ -85,12 +85,12 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
 }
 
 fn words(query: &Query) -> Result<Vec<String>, Error> {
-    let words: Vec<String> = query.all("command").map(str::to_owned).collect();
-    if words.is_empty() { Err(Error::bad_request("you must specify at least one word as command")) } else { Ok(words) }
+    let args: Vec<String> = query.all("command").map(str::to_owned).collect();
+    if args.is_empty() { Err(Error::bad_request("you must specify a command")) } else { Ok(args) }
 }
 
 impl Wanted {
-    /// Kubernetes: a terminal has no stream of errors.
+    /// Parses the requested streams. As in Kubernetes, a terminal has no separate stderr.
     fn read(query: &Query) -> Result<Self, Error> {
         let flag = |name| query.flag(name);
         let wanted = Self {
@@ -106,7 +106,7 @@ impl Wanted {
         Ok(Self { stderr: wanted.stderr && !wanted.tty, ..wanted })
     }
 
-    /// Kubernetes: the channels of a WebSocket have fixed numbers.
+    /// Returns the fixed WebSocket channel numbers that Kubernetes uses.
     fn channels(self) -> Places {
         Places {
             stdin: self.stdin.then_some(0),
@@ -117,7 +117,7 @@ impl Wanted {
         }
     }
 
-    /// Whether all streams are open that a client was to open.
+    /// Returns whether the client has opened all requested streams.
     fn are_open(self, places: &Places) -> bool {
         let opened = |wanted: bool, place: Option<StreamId>| !wanted || place.is_some();
         opened(self.stdin, places.stdin)
@@ -128,7 +128,7 @@ impl Wanted {
     }
 }
 
-/// Kubernetes: an empty message says that the connection stands.
+/// Sends the empty message with which Kubernetes signals that the connection is established.
 async fn greet(streams: &Streams, wanted: Wanted) {
     let places = wanted.channels();
     if let Some(first) = places.stdout.or(places.stderr).or(places.error) {
@@ -136,7 +136,7 @@ async fn greet(streams: &Streams, wanted: Wanted) {
     }
 }
 
-/// Waits until the client has opened its streams, then carries them.
+/// Waits until the client has opened its streams, then relays them.
 async fn carry_opened(
     mut streams: Streams,
     wanted: Wanted,
@@ -164,7 +164,7 @@ async fn carry_opened(
     }
 }
 
-/// Carries input and output until the command ends or the client goes.
+/// Relays input and output until the command exits or the client disconnects.
 async fn carry(
     streams: Streams,
     places: Places,
@@ -189,9 +189,9 @@ async fn carry(
         let mut ended = Err(Error::internal("the command ended without an exit code"));
         while let Some(piece) = output.next().await {
             let (place, bytes) = match piece {
-                Ok(Piece::Stdout(bytes)) => (places.stdout, bytes),
-                Ok(Piece::Stderr(bytes)) => (places.stderr.or(places.stdout), bytes),
-                Ok(Piece::ExitCode(code)) => {
+                Ok(OutputChunk::Stdout(bytes)) => (places.stdout, bytes),
+                Ok(OutputChunk::Stderr(bytes)) => (places.stderr.or(places.stdout), bytes),
+                Ok(OutputChunk::ExitCode(code)) => {
                     ended = Ok(code);
                     break;
                 }
@@ -215,12 +215,12 @@ async fn carry(
     tokio::select! {
         () = typed => {}
         () = written => {}
-        // Input that nobody reads must not hide that the client has gone.
+        // Detect a disconnect even while the input is blocked because the command does not read it.
         () = sent.closed() => {}
     }
 }
 
-/// The end of a command since the fourth version of the protocol: a Status.
+/// Formats the result of a command as a `Status`, for protocol v4 and later.
 fn in_json(ended: &Result<i32, Error>) -> String {
     let status: Value = match ended {
         Ok(0) => json!({"metadata": {}, "status": "Success"}),
@@ -235,7 +235,7 @@ fn in_json(ended: &Result<i32, Error>) -> String {
     status.to_string()
 }
 
-/// The end of a command in the oldest versions: nothing, or a reason.
+/// Formats the result of a command for older protocols: empty on success, and otherwise the error message.
 fn in_words(ended: &Result<i32, Error>) -> String {
     match ended {
         Ok(0) => String::new(),
@@ -274,9 +274,9 @@ mod tests {
         receiving.send(Received::Data(3, Bytes::from_static(b"typed"))).await.unwrap();
         let output = stream::once(async move {
             assert_eq!(stdin.recv().await.unwrap(), &b"typed"[..]);
-            Ok(Piece::Stdout(Bytes::from_static(b"written")))
+            Ok(OutputChunk::Stdout(Bytes::from_static(b"written")))
         });
-        let output = output.chain(stream::iter([Ok(Piece::ExitCode(3))])).boxed();
+        let output = output.chain(stream::iter([Ok(OutputChunk::ExitCode(3))])).boxed();
         let streams = Streams { received, sent: sending };
         carry_opened(streams, wanted("stdin=1&stdout=1").unwrap(), typing, output, in_json).await;
         assert_eq!(sent.recv().await, Some(Sent::Data(5, Bytes::from_static(b"written"))));

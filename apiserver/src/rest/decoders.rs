@@ -1,4 +1,4 @@
-//! The decoders of requests as functions of bytes: tests feed them hostile input. The routes call the same code.
+//! Fuzzing entry points for HTTP requests. They run the same code as the routes.
 
 use std::io;
 
@@ -17,7 +17,7 @@ use crate::registry::Continuation;
 use crate::request::BuiltIn;
 use crate::streams::decode_spdy;
 
-/// Reads the path and the parameters of a URL. Returns whether the path names something.
+/// Parses the path and parameters of a URL. Returns whether the path resolves to a target.
 pub fn url(bytes: &[u8]) -> Result<bool, Error> {
     let uri = Uri::try_from(bytes).map_err(|error| Error::bad_request(error.to_string()))?;
     let named = match path::parse(uri.path(), &BuiltIn) {
@@ -37,7 +37,7 @@ pub fn url(bytes: &[u8]) -> Result<bool, Error> {
     Ok(named)
 }
 
-/// Reads headers: one in each line, its name before a colon.
+/// Parses headers, given as one `name:value` per line.
 pub fn headers(bytes: &[u8]) -> Result<(), Error> {
     let mut headers = HeaderMap::new();
     for line in bytes.split(|byte| *byte == b'\n').take(64) {
@@ -52,7 +52,7 @@ pub fn headers(bytes: &[u8]) -> Result<(), Error> {
     Format::negotiate(&headers).map(drop)
 }
 
-/// Reads a connection that carries several streams.
+/// Decodes the bytes of a SPDY connection.
 pub fn spdy(bytes: &[u8]) -> io::Result<()> {
     decode_spdy(bytes)
 }

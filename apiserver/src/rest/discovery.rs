@@ -20,7 +20,7 @@ use super::objects::Head;
 /// Verbs that every kind supports.
 const VERBS: [&str; 8] = ["create", "delete", "deletecollection", "get", "list", "patch", "update", "watch"];
 
-/// A review, a binding, or what something uses: clients can ask for it, but it is never stored.
+/// A resource that is served but never stored: a review, a binding or metrics.
 struct Question {
     group: &'static str,
     version: &'static str,
@@ -39,7 +39,7 @@ const fn measured(plural: &'static str, kind: &'static str) -> Question {
 }
 
 impl Question {
-    /// Kubernetes: the metrics server names none.
+    /// Returns the singular name, which is empty for metrics, as with metrics-server.
     fn singular(&self) -> String {
         if self.group == metrics::GROUP { String::new() } else { self.kind.to_lowercase() }
     }
@@ -60,7 +60,7 @@ const QUESTIONS: [Question; 9] = [
     Question { is_namespaced: true, ..measured("pods", "PodMetrics") },
 ];
 
-/// The kinds that clients can use at one moment: the built-in ones and those that users have defined.
+/// A snapshot of the served kinds: the built-in kinds and the established CRDs.
 struct Catalog {
     definitions: Vec<Arc<Definition>>,
 }
@@ -101,7 +101,7 @@ impl Listed {
         }
     }
 
-    /// Adds the names that a user may type.
+    /// Adds the short names and categories to a discovery entry.
     fn name(&self, entry: &mut Value) {
         if !self.short_names.is_empty() {
             entry["shortNames"] = json!(self.short_names);
@@ -121,7 +121,7 @@ impl Catalog {
         groups.into_iter().collect()
     }
 
-    /// Returns the versions of a group, the best first.
+    /// Returns the versions of a group, the preferred version first.
     fn versions(&self, group: &str) -> Vec<String> {
         let in_group = self.definitions.iter().filter(|definition| definition.group() == group);
         let mut versions: Vec<String> =
@@ -229,7 +229,7 @@ fn questions_of(group: &str, version: &str) -> impl Iterator<Item = &'static Que
     QUESTIONS.iter().filter(move |question| question.group == group && question.version == version)
 }
 
-/// Returns the version of the aggregated form, if the client prefers that to the lists.
+/// Returns the version of aggregated discovery, if the client prefers it to the legacy lists.
 fn aggregated_version(headers: &HeaderMap) -> Option<&'static str> {
     let first = ranges(headers).into_iter().find(|range| Encoding::parse(range.media_type) == Some(Encoding::Json))?;
     if first.parameter("as") != "APIGroupDiscoveryList" || first.parameter("g") != "apidiscovery.k8s.io" {
@@ -273,7 +273,7 @@ impl Rest {
         let items: Vec<Value> = groups.iter().map(|group| catalog.aggregated_group(group)).collect();
         let list = json!({"kind": "APIGroupDiscoveryList", "apiVersion": format!("apidiscovery.k8s.io/{version}"),
             "metadata": {}, "items": items});
-        // A client may accept this form and no other, which is JSON of no other request.
+        // A client may accept only the aggregated type, which general content negotiation does not support.
         let mut headers = request.headers().clone();
         headers.insert(ACCEPT, HeaderValue::from_static("application/json"));
         let mut response = self.writer_for(request, headers)?.value(&list, StatusCode::OK)?;
@@ -285,7 +285,7 @@ impl Rest {
     }
 }
 
-/// `/`: the paths that there are.
+/// `/`: the list of served paths.
 pub(super) async fn paths(State(rest): State<Rest>, request: Request) -> Result<Response, Failure> {
     let mut paths: Vec<String> = [
         "/api",

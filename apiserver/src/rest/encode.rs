@@ -47,11 +47,11 @@ pub struct Writer {
     pub layout: Layout,
     /// Which part of the objects the rows of a table include.
     pub include: table::Include,
-    /// The rules of a custom kind, whose objects are written.
+    /// The CRD version, when writing objects of a custom kind.
     pub version: Option<Arc<Version>>,
 }
 
-/// The type of a value.
+/// The `kind` and `apiVersion` of a value.
 struct Typing<'a> {
     kind: &'a str,
     api_version: &'a str,
@@ -76,8 +76,8 @@ fn typed(value: &impl Serialize, typing: &Typing<'_>) -> Vec<u8> {
 }
 
 impl Writer {
-    /// Writes objects of this kind. Kubernetes: custom ones have no protobuf form, so a client that prefers it gets
-    /// what it accepts besides.
+    /// Configures the writer for objects of this kind. As in Kubernetes, custom objects have no protobuf encoding, so a
+    /// client that prefers protobuf gets its next accepted type.
     pub fn serve(&mut self, served: &Served, headers: &HeaderMap) -> Result<(), Error> {
         if served.kind.is_custom() && self.format.encoding == Encoding::Protobuf {
             self.format = Format::negotiate_text(headers)?;

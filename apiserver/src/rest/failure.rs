@@ -15,11 +15,11 @@ use crate::handlers::is_lost;
 pub struct Failure {
     /// Sent as a `Status` object.
     pub error: Error,
-    /// The form in which it is sent.
+    /// The format of the response.
     pub form: Form,
 }
 
-/// The form in which a client reads a `Status`.
+/// The format in which a client receives a `Status`.
 #[derive(Debug, Clone, Copy)]
 pub struct Form {
     encoding: Encoding,
@@ -27,7 +27,7 @@ pub struct Form {
 }
 
 impl Form {
-    /// Returns the form that a request accepts. JSON is for those that accept none of the server's.
+    /// Returns the format that a request accepts. Falls back to JSON if it accepts no supported format.
     pub fn of(uri: &Uri, headers: &HeaderMap) -> Self {
         let encoding = Format::negotiate(headers).map_or(Encoding::Json, |format| format.encoding);
         Self { encoding, layout: layout(uri, headers) }
@@ -35,7 +35,7 @@ impl Form {
 }
 
 impl Failure {
-    /// Prepares the error of a request.
+    /// Creates the error response for a request.
     pub fn to(uri: &Uri, headers: &HeaderMap, error: Error) -> Self {
         Self { error, form: Form::of(uri, headers) }
     }
@@ -60,7 +60,7 @@ impl IntoResponse for Failure {
             include: Include::None,
             version: None,
         };
-        // A status always has a form in each encoding.
+        // A `Status` can be written in every encoding.
         let mut response = writer.status(status).unwrap_or_default();
         if response.status().is_success() {
             *response.status_mut() = StatusCode::INTERNAL_SERVER_ERROR;
@@ -72,13 +72,13 @@ impl IntoResponse for Failure {
     }
 }
 
-/// An answer that breaks its connection, or its stream, before any of it is sent.
+/// Returns a response that aborts its connection or stream before any data is sent.
 fn broken_off() -> Response {
-    let nothing = futures_util::stream::iter([Err::<Vec<u8>, _>(std::io::Error::other("the answer is lost"))]);
+    let nothing = futures_util::stream::iter([Err::<Vec<u8>, _>(std::io::Error::other("the response was dropped"))]);
     (StatusCode::GATEWAY_TIMEOUT, axum::body::Body::from_stream(nothing)).into_response()
 }
 
-/// The layout of JSON for a client: indented with `pretty=true`, and for curl, Wget and browsers.
+/// Returns the JSON layout for a client: indented with `pretty=true`, and for curl, Wget and browsers.
 pub fn layout(uri: &Uri, headers: &HeaderMap) -> Layout {
     let asked = uri.query().unwrap_or_default().split('&').find_map(|pair| pair.strip_prefix("pretty="));
     let indented = match asked {

@@ -15,13 +15,13 @@ use crate::handlers::{Handlers, Ports};
 use crate::request::ResourceRef;
 use crate::streams::{Headers, Received, Sent, StreamId, Streams, Upgrade, WAITING};
 
-/// The protocols of a WebSocket: SPDY within it, as kubectl does, or a pair of channels for each port.
+/// The WebSocket subprotocols: tunneled SPDY, which kubectl uses, or a pair of channels per port.
 const WEB: [&str; 4] = ["SPDY/3.1+portforward.k8s.io", "v4.channel.k8s.io", "v4.base64.channel.k8s.io", ""];
 const SPDY: [&str; 2] = ["portforward.k8s.io", ""];
-/// Maximum number of connections that one client carries at a time.
+/// The maximum number of concurrent forwarded connections per client.
 const MOST: usize = 1_024;
 
-/// Carries connections for a request.
+/// Serves a port-forward request.
 pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) -> Result<Response, Error> {
     let ports = handlers.ports(&resource).await?;
     let query = Query::parse(request.uri())?;
@@ -31,7 +31,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     Ok(upgrade.accept(|streams| carry(ports, streams, named)))
 }
 
-/// Reads the ports of a client that opens no streams: `ports=80,443`.
+/// Parses the ports of a client that does not open streams: `ports=80,443`.
 fn numbers(query: &Query) -> Result<Vec<u16>, Error> {
     let texts: Vec<&str> = query.all("ports").flat_map(|text| text.split(',')).collect();
     if texts.is_empty() || texts.len() > usize::from(u8::MAX / 2) {
@@ -41,11 +41,11 @@ fn numbers(query: &Query) -> Result<Vec<u16>, Error> {
 }
 
 fn number(text: &str) -> Result<u16, Error> {
-    let number = text.parse().ok().filter(|port| *port != 0);
-    number.ok_or_else(|| Error::bad_request(format!("unable to parse {text:?} as a port")))
+    let parsed = text.parse().ok().filter(|port| *port != 0);
+    parsed.ok_or_else(|| Error::bad_request(format!("unable to parse {text:?} as a port")))
 }
 
-/// The streams of one connection to a port: one for its bytes, one for what went wrong.
+/// The data stream and the error stream of one forwarded connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Pair {
     port: u16,
@@ -53,17 +53,17 @@ struct Pair {
     error: StreamId,
 }
 
-/// Streams that wait for the other one of their pair, by the request that both name.
+/// Streams that are waiting for the other stream of their pair, by request ID.
 #[derive(Debug, Default)]
 struct Halves(BTreeMap<u64, (StreamId, u16)>);
 
 impl Halves {
-    /// Takes a stream. Returns its pair once that is complete.
+    /// Adds a stream. Returns the pair once both streams are open.
     fn add(&mut self, id: StreamId, headers: &Headers) -> Option<Pair> {
         let text = |name: &str| headers.get(name).map_or("", String::as_str);
         let (is_data, port) = (text("streamtype") == "data", number(text("port")).ok()?);
         let request = match text("requestid") {
-            // Kubernetes: old clients name no request; they open the stream of errors right before that of bytes.
+            // Kubernetes: old clients send no request ID, and open the error stream directly before the data stream.
             "" => id.saturating_sub(if is_data { 2 } else { 0 }).into(),
             named => named.parse().ok()?,
         };
@@ -79,7 +79,7 @@ impl Halves {
     }
 }
 
-/// Carries connections until the client goes.
+/// Relays connections until the client disconnects.
 async fn carry(ports: Ports, streams: Streams, named: Vec<u16>) {
     let Streams { mut received, sent } = streams;
     let (mut tasks, mut halves) = (JoinSet::new(), Halves::default());
@@ -87,7 +87,7 @@ async fn carry(ports: Ports, streams: Streams, named: Vec<u16>) {
     let mut inputs: BTreeMap<StreamId, mpsc::Sender<Bytes>> = BTreeMap::new();
     for (place, port) in (0_u32..).step_by(2).zip(named) {
         let pair = Pair { port, data: place, error: place.saturating_add(1) };
-        // Kubernetes: each channel begins with the number of its port.
+        // Kubernetes: the first message on each channel is its port number.
         for channel in [pair.data, pair.error] {
             drop(sent.send(Sent::Data(channel, Bytes::copy_from_slice(&port.to_le_bytes()))).await);
         }
@@ -97,7 +97,7 @@ async fn carry(ports: Ports, streams: Streams, named: Vec<u16>) {
         tokio::select! {
             Some(_) = tasks.join_next() => {
                 inputs.retain(|_, input| !input.is_closed());
-                // A client that names its ports opens no further connections.
+                // A client that lists its ports in the query opens no further connections.
                 if is_fixed && tasks.is_empty() {
                     return;
                 }
@@ -107,11 +107,11 @@ async fn carry(ports: Ports, streams: Streams, named: Vec<u16>) {
                     Some(pair) if tasks.len() < MOST => {
                         inputs.insert(pair.data, connect(&mut tasks, &ports, pair, &sent));
                     }
-                    Some(pair) => report(&sent, pair, "too many connections at a time".to_owned()).await,
+                    Some(pair) => report(&sent, pair, "too many concurrent connections".to_owned()).await,
                     None => {}
                 },
                 Some(Received::Data(id, bytes)) => {
-                    // As with Kubernetes, a port that does not read keeps the others waiting, for they share a connection.
+                    // As in Kubernetes, a port that does not read blocks the others, because they share one connection.
                     if let Some(input) = inputs.get(&id) {
                         tokio::select! {
                             _ = input.send(bytes) => {}

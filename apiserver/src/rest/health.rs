@@ -20,13 +20,13 @@ use crate::registry::Registry;
 /// The Kubernetes version of the API.
 const MAJOR: &str = "1";
 const MINOR: &str = "36";
-/// Go's name for this processor architecture.
+/// Go's name for this CPU architecture.
 const GO_ARCH: &str = match std::env::consts::ARCH.as_bytes() {
     b"x86_64" => "amd64",
     b"aarch64" => "arm64",
     _ => std::env::consts::ARCH,
 };
-/// A member is not ready if no quorum answers within this time.
+/// A member is not ready if no quorum responds within this time.
 const PATIENCE: Duration = Duration::from_secs(1);
 
 impl Rest {
@@ -54,12 +54,12 @@ pub(super) async fn version(State(rest): State<Rest>, request: Request) -> Resul
     })))
 }
 
-/// Something that is checked, by the name that it has in Kubernetes.
+/// A health check, named as in Kubernetes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Check {
-    /// Any answer means that the process is alive.
+    /// Always passes: any response shows that the process is alive.
     Ping,
-    /// Its log takes lines.
+    /// Always passes. In Kubernetes, it checks that logging is not blocked.
     Log,
     /// The store can commit.
     Etcd,
@@ -67,9 +67,9 @@ enum Check {
     FirstObjects,
 }
 
-/// The checks that a living process passes.
+/// The liveness checks.
 const LIVE: [Check; 2] = [Check::Ping, Check::Log];
-/// The checks that a ready member passes.
+/// The readiness checks.
 const READY: [Check; 4] = [Check::Ping, Check::Log, Check::Etcd, Check::FirstObjects];
 
 impl Check {
@@ -82,7 +82,7 @@ impl Check {
         }
     }
 
-    /// Fails with what is wrong.
+    /// Runs the check. The error describes the failure.
     async fn make(self, registry: &Registry) -> Result<(), String> {
         match self {
             Self::Ping | Self::Log => Ok(()),
@@ -96,8 +96,8 @@ impl Check {
     }
 }
 
-/// Returns the code and the text of an answer. It has a line for each check if the client wants it `verbose`, or if one of
-/// them has failed; `None` is the result of a check that the client has excluded.
+/// Returns the status code and body of a health response. The body has a line per check if `verbose` is set or a check
+/// failed. A result of `None` means that the client excluded the check.
 fn summary(
     endpoint: &str,
     results: &[(Check, Option<Result<(), String>>)],
@@ -149,7 +149,7 @@ pub(super) async fn ready(State(rest): State<Rest>, request: Request) -> Result<
     answer(&rest, request, &READY).await
 }
 
-/// `/livez/ping`: one of the checks.
+/// `/livez/ping` and similar paths: a single check.
 pub(super) async fn one(
     State(rest): State<Rest>,
     Path(name): Path<String>,

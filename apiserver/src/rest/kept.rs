@@ -1,4 +1,4 @@
-//! Keeps documents that take long to build, until what they are about changes.
+//! A cache for documents that are slow to build. An entry is rebuilt when the hash of its inputs changes.
 
 use std::collections::BTreeMap;
 
@@ -9,16 +9,16 @@ use tokio::sync::Mutex;
 
 use crate::heavy::elsewhere;
 
-/// The most bytes of documents that are kept.
+/// The maximum total size of the cached documents.
 const MOST: usize = 64 << 20;
 
-/// Documents by their path, each with the hash of what it was built from.
+/// Documents by path, each with the hash of its inputs.
 #[derive(Debug, Default)]
 pub struct Kept(Mutex<BTreeMap<String, (u32, Bytes)>>);
 
 impl Kept {
-    /// Returns the document of this path and hash. If it must be built, that happens on the thread for heavy work, and once:
-    /// others wait for it.
+    /// Returns the document for this path and hash. A missing document is built once, on the heavy-work thread, while
+    /// other callers wait.
     pub async fn get(
         &self,
         path: &str,
@@ -34,7 +34,7 @@ impl Kept {
             Some(heavy) => elsewhere(heavy, async move { build() }).await,
             None => Some(build()),
         };
-        let text = Bytes::from(text.ok_or_else(|| Error::internal("the server is ending"))?);
+        let text = Bytes::from(text.ok_or_else(|| Error::internal("the server is shutting down"))?);
         let others = kept.values().map(|(_, text)| text.len()).fold(text.len(), usize::saturating_add);
         if others > MOST {
             kept.clear();
@@ -58,6 +58,6 @@ mod tests {
         );
         let large = || "x".repeat(MOST);
         assert_eq!(kept.get("b", 1, None, large).await.unwrap().len(), MOST);
-        assert_eq!(kept.0.lock().await.len(), 1, "there is room for the last one alone");
+        assert_eq!(kept.0.lock().await.len(), 1, "only the last document fits");
     }
 }

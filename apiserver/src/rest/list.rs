@@ -26,7 +26,7 @@ use crate::registry::{Listing, any, any_len, decode_stored};
 use crate::request::Served;
 use crate::store::Entry;
 
-/// Length of the text at which a batch ends.
+/// The size at which a batch is sent.
 const BATCH_BYTES: usize = 16 << 10;
 /// The tag of field 1, length-delimited: `metadata` of every list.
 const METADATA: u8 = 1 << 3 | 2;
@@ -43,13 +43,14 @@ fn list_meta(listing: &Listing) -> ListMeta {
     }
 }
 
-/// Responds to a list request. With large objects in it, it is written on the thread for heavy work, and counts as long.
+/// Responds to a list request. A list with large objects is encoded on the heavy-work thread, and reserves more of the
+/// caller's byte budget.
 pub fn respond(listing: Listing, writer: &Writer, heavy: Option<&Handle>) -> Result<Response, Error> {
     let largest = listing.entries.iter().map(|entry| entry.value.len()).max().unwrap_or(0);
     let heavy = heavy.filter(|_| largest >= HEAVY_BYTES);
     let mut response = written(listing, writer, heavy)?;
     if largest >= BATCH_BYTES {
-        // One is being written, and one waits to be sent. As text, an object is about twice as long.
+        // One object is being encoded while another waits to be sent, and JSON is about twice the stored size.
         response.extensions_mut().insert(AnswerBytes(largest.saturating_mul(4)));
     }
     Ok(response)
@@ -65,7 +66,7 @@ fn written(listing: Listing, writer: &Writer, heavy: Option<&Handle>) -> Result<
             let (head, tail) = json_frame(&served, &meta, shape)?;
             let include = writer.include;
             let now = Timestamp::now();
-            // Kubernetes names the kind in each item of a custom kind alone.
+            // Kubernetes only includes `kind` in the items of custom kinds.
             let typed = if served.version.is_some() { Typed::Yes } else { Typed::No };
             let item = move |entry: &Entry| -> Result<Vec<u8>, Error> {
                 let object = decode_stored(&served, entry)?;
@@ -111,8 +112,9 @@ fn json_frame(served: &Served, meta: &ListMeta, shape: Shape) -> Result<(Vec<u8>
     Ok((head.into_bytes(), b"]}\n".to_vec()))
 }
 
-/// Streams a list in batches of objects. A task writes the next batch once the last one was taken: it waits for its turn
-/// there, because a body is not polled while its client does not read, and would keep the turn.
+/// Streams a list in batches. A separate task encodes the next batch once the previous one has been taken. The task
+/// waits for turns instead of the body, because the body is not polled while the client is not reading, and would hold
+/// its turn.
 fn pieces(
     head: Vec<u8>,
     entries: VecDeque<Entry>,
@@ -125,7 +127,7 @@ fn pieces(
     let (sender, receiver) = mpsc::channel(1);
     let work = async move {
         let mut piece = head;
-        // The client may be gone.
+        // `reserve` fails once the client has disconnected.
         while let Ok(place) = sender.reserve().await {
             let this_turn = turn().await;
             let written = batches.write(piece);
@@ -146,7 +148,7 @@ fn pieces(
     Body::from_stream(stream::unfold(receiver, |mut receiver| async move { Some((receiver.recv().await?, receiver)) }))
 }
 
-/// The rest of a list.
+/// The part of a list that has not been encoded yet.
 struct Batches<F> {
     entries: VecDeque<Entry>,
     tail: Vec<u8>,
@@ -155,7 +157,8 @@ struct Batches<F> {
 }
 
 impl<F: Fn(&Entry) -> Result<Vec<u8>, Error>> Batches<F> {
-    /// Adds the next objects to a piece, and the tail after the last one. A piece that is empty continues a list.
+    /// Appends the next objects to `chunk`, and the tail after the last object. The first chunk starts with the list's
+    /// head; later chunks start empty.
     fn write(&mut self, mut piece: Vec<u8>) -> Result<Bytes, Error> {
         let mut is_first = !piece.is_empty();
         while piece.len() < BATCH_BYTES
@@ -203,7 +206,7 @@ fn put_framed(tag: u8, content: &[u8], out: &mut Vec<u8>) {
     out.extend(content);
 }
 
-/// Responds to the deletion of a collection with the objects that were in it.
+/// Responds to a `deletecollection` request with the deleted objects.
 pub fn removed(served: &Served, objects: &[Object], writer: &Writer) -> Result<Response, Error> {
     let (mut text, tail) = json_frame(served, &ListMeta::default(), Shape::Objects)?;
     for (place, object) in objects.iter().enumerate() {

@@ -1,4 +1,4 @@
-//! The API group `metrics.k8s.io`, which the metrics server adds to other clusters: objects, lists and tables.
+//! The `metrics.k8s.io` API group, which metrics-server provides in other clusters: objects, lists and tables.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -14,7 +14,7 @@ use super::table::Include;
 use crate::handlers::Handlers;
 use crate::request::ResourceRef;
 
-/// Serves what pods or nodes use.
+/// Serves the resource usage of pods or nodes.
 pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) -> Result<Response, Error> {
     let (parts, _) = request.into_parts();
     if !matches!(parts.method, Method::GET | Method::HEAD) {
@@ -22,7 +22,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     }
     let mut head = Head::read(handlers.clone(), &parts.uri, parts.headers)?;
     if head.writer.format.encoding == Encoding::Protobuf {
-        // Clients that prefer it accept JSON besides.
+        // Clients that prefer protobuf also accept JSON.
         head.writer.format = Format::negotiate_text(&head.headers)?;
     }
     if head.query.flag("watch") {
@@ -56,7 +56,8 @@ fn partial(metrics: &Metrics) -> Value {
     json!({"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": metrics.metadata})
 }
 
-/// Kubernetes: the columns are the resources that the first row has; without rows, there are none.
+/// Returns the metrics as a table. As in Kubernetes, the first row's resources are the columns, and an empty table has
+/// none.
 fn table(kind: &str, metrics: &[Metrics], include: Include) -> Value {
     let resources: Vec<&str> = metrics.first().map(|first| first.total().into_keys().collect()).unwrap_or_default();
     let column = |name: &str, format: &str| json!({"name": name, "type": "string", "format": format, "description": "", "priority": 0});

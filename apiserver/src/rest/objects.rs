@@ -70,9 +70,9 @@ impl Head {
     }
 }
 
-/// Time limit for receiving a whole body.
+/// The timeout for receiving a whole body.
 const BODY_PATIENCE: Duration = Duration::from_secs(30);
-/// Time limit for the next piece of a body.
+/// The timeout for the next chunk of a body.
 const PIECE_PATIENCE: Duration = Duration::from_secs(10);
 
 /// How much of an oversized body is read and discarded, because most clients read the response only after sending it.
@@ -102,11 +102,12 @@ async fn collect(mut body: axum::body::Body) -> Result<Bytes, Error> {
     if length > MAX_REQUEST_BYTES { Err(Error::too_large(MAX_REQUEST_BYTES)) } else { Ok(bytes.freeze()) }
 }
 
-/// Maximum length of all warnings in characters, and of each once they are longer together (Kubernetes: 4,096 and 256).
+/// The maximum total length of all warnings, in characters. If they exceed it, each is truncated to the second limit
+/// (Kubernetes: 4,096 and 256).
 const ALL_WARNINGS: usize = 4_096;
 const EACH_WARNING: usize = 256;
 
-/// Returns the warnings that fit into the head of a response, shortened if need be.
+/// Returns the warnings that fit in the response headers, truncated if necessary.
 fn fitting(warnings: &[String]) -> Vec<String> {
     let total: usize = warnings.iter().map(|warning| warning.chars().count()).sum();
     if total <= ALL_WARNINGS {
@@ -123,7 +124,7 @@ fn fitting(warnings: &[String]) -> Vec<String> {
     shortened.take_while(fits).collect()
 }
 
-/// Kubernetes: warnings are response headers.
+/// Adds warnings as `Warning` headers, as Kubernetes does.
 fn warn(response: &mut Response, warnings: &[String]) {
     for warning in fitting(warnings) {
         let escaped = warning.replace('\\', "\\\\").replace('"', "\\\"");
@@ -137,7 +138,7 @@ fn warn(response: &mut Response, warnings: &[String]) {
 pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) -> Result<Response, Error> {
     let (parts, body) = request.into_parts();
     let collection = resource.name.is_empty();
-    // Nobody who may not do it makes this server read a body.
+    // Authorize before reading the body, so that unauthorized callers cannot make the server read one.
     if let Some(verb) = written(&parts.method, collection) {
         handlers.permit(verb, &resource).await?;
     }
@@ -165,7 +166,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     }
 }
 
-/// Serves a binding that names its pod itself.
+/// Serves the legacy `bindings` resource, where the body names the pod.
 pub async fn bind(handlers: Handlers, namespace: &str, request: Request) -> Result<Response, Error> {
     let (parts, body) = request.into_parts();
     if parts.method != Method::POST {
@@ -178,7 +179,7 @@ pub async fn bind(handlers: Handlers, namespace: &str, request: Request) -> Resu
     head.created()
 }
 
-/// The verb of a request with a body.
+/// Returns the verb of a request that has a body.
 fn written(method: &Method, collection: bool) -> Option<Verb> {
     match *method {
         Method::POST => Some(Verb::Create),
@@ -237,7 +238,7 @@ impl Head {
         self.created()
     }
 
-    /// Kubernetes: a binding or an eviction is not returned to the client.
+    /// Responds with a success `Status`, because Kubernetes does not return the Binding or Eviction.
     fn created(&self) -> Result<Response, Error> {
         self.writer.status(&success(Status { code: 201, ..Status::default() }))
     }
@@ -288,7 +289,7 @@ impl Head {
         list::removed(&resource.served(), &deleted, &self.writer)
     }
 
-    /// Reads how to delete from the body, or else from the parameters.
+    /// Reads the delete options from the body, falling back to the query parameters.
     async fn deleting(&self, body: axum::body::Body) -> Result<(Deleting, WriteOptions), Error> {
         let mut options = WriteOptions { validation: FieldValidation::Ignore, ..self.query.write(&self.headers)? };
         let given: DeleteOptions = self.body(body).await?.message("meta.v1.DeleteOptions")?;

@@ -1,4 +1,4 @@
-//! The OpenAPI documents: `/openapi/v2` and `/openapi/v3`, with the kinds that users have defined.
+//! The OpenAPI documents `/openapi/v2` and `/openapi/v3`, including custom kinds.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
@@ -21,7 +21,7 @@ use super::failure::Failure;
 use crate::keys;
 use crate::registry::decode_stored;
 
-/// The encoding of the v2 document that clients read for its speed. It has the built-in kinds alone.
+/// The protobuf encoding of the v2 document, which clients use for speed. It only has the built-in kinds.
 const V2: &str = "application/com.github.proto-openapi.spec.v2.v1.0+protobuf";
 
 static V2_DOCUMENT: LazyLock<Bytes> = LazyLock::new(|| openapi::v2().encode_to_vec().into());
@@ -37,7 +37,7 @@ static V3_DOCUMENTS: LazyLock<Vec<(String, Value, Bytes)>> = LazyLock::new(|| {
         .collect()
 });
 
-/// The versions of custom kinds that are in one document, by its path: `apis/stable.example.com/v1`.
+/// The custom kind versions in each document, by document path: `apis/stable.example.com/v1`.
 type Documents = BTreeMap<String, Vec<(Arc<Definition>, Arc<Version>)>>;
 
 impl Rest {
@@ -52,7 +52,8 @@ impl Rest {
         documents
     }
 
-    /// Builds a document. A kind whose definition has changed since is in the next one.
+    /// Builds the document for these kinds. A concurrent change of a CRD changes the hash, so the next request rebuilds
+    /// it.
     fn custom_document(&self, kinds: &[(Arc<Definition>, Arc<Version>)]) -> Value {
         let state = self.registry.member().view().state();
         let of = |(definition, version): &(Arc<Definition>, Arc<Version>)| {
@@ -69,7 +70,7 @@ impl Rest {
     }
 }
 
-/// The hash of a document that changes when one of its definitions does.
+/// Returns a hash that changes whenever one of a document's CRDs changes.
 fn hash_of(kinds: &[(Arc<Definition>, Arc<Version>)]) -> u32 {
     let text: String = kinds.iter().map(|(d, _)| format!("{}@{};", d.names().plural, d.revision())).collect();
     crc32fast::hash(text.as_bytes())
@@ -102,7 +103,7 @@ pub(super) async fn v2(State(rest): State<Rest>, request: Request) -> Result<Res
     Ok(([(CONTENT_TYPE, "application/json".to_owned()), (ETAG, tag)], text).into_response())
 }
 
-/// Whether the client has this version of a document.
+/// Returns whether the client's `If-None-Match` header matches this ETag.
 fn is_known(headers: &HeaderMap, tag: &str) -> bool {
     let known = headers.get(IF_NONE_MATCH).and_then(|value| value.to_str().ok()).unwrap_or_default();
     known.split(',').any(|one| one.trim().trim_start_matches("W/") == tag)

@@ -10,32 +10,32 @@ use crate::request::{Kinds, ResourceRef, Served, Subresource, decoded};
 pub enum Target {
     /// An object, a subresource or a collection.
     Objects(ResourceRef),
-    /// The bindings of a namespace's pods, which can be created and nothing else.
+    /// The create-only `bindings` resource of a namespace.
     Bindings(String),
-    /// A question about the caller.
+    /// An access or authentication review.
     Review(Review),
     /// The usage of pods or nodes.
     Metrics(ResourceRef),
 }
 
-/// The questions about callers.
+/// The review resources.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Review {
-    /// `SelfSubjectAccessReview`: may I?
+    /// `SelfSubjectAccessReview`: whether the caller may perform an action.
     Access,
-    /// `SelfSubjectRulesReview`: what may I?
+    /// `SelfSubjectRulesReview`: the caller's permissions.
     Rules,
-    /// `SelfSubjectReview`: who am I?
+    /// `SelfSubjectReview`: the caller's identity.
     Subject,
-    /// `SubjectAccessReview`: may they?
+    /// `SubjectAccessReview`: whether another user may perform an action.
     AccessOfOthers,
-    /// `LocalSubjectAccessReview`: may they, in this namespace?
+    /// `LocalSubjectAccessReview`: the same, within this namespace.
     LocalAccess(String),
-    /// `TokenReview`: whose token is it?
+    /// `TokenReview`: the user that a token belongs to.
     Token,
 }
 
-/// Parses a path. Returns `None` if it names nothing.
+/// Parses a path. Returns `None` if it does not resolve to a target.
 #[must_use]
 pub fn parse(path: &str, kinds: &impl Kinds) -> Option<Target> {
     let parts: Vec<String> = path.strip_prefix('/')?.split('/').map(decoded).collect::<Option<_>>()?;
@@ -45,7 +45,7 @@ pub fn parse(path: &str, kinds: &impl Kinds) -> Option<Target> {
         ["apis", group, version, rest @ ..] => (*group, *version, rest),
         _ => return None,
     };
-    // Kubernetes: a slash at the end is nothing, unless it is a proxy's to pass on.
+    // Kubernetes ignores a trailing slash, except in a proxied path.
     let rest = match rest {
         [rest @ .., ""] if !rest.contains(&"proxy") => rest,
         rest => rest,
@@ -74,7 +74,7 @@ pub fn parse(path: &str, kinds: &impl Kinds) -> Option<Target> {
         [name] => (*name, String::new()),
         [name, part @ ..] => (*name, part.join("/")),
     };
-    // An unknown part of a namespace is a collection in it that does not exist.
+    // An unknown subresource of a namespace is treated as a namespaced collection that does not exist.
     let subresource = Subresource::parse(kind, version.as_deref(), &part);
     if kind == Kind::Namespace && !part.is_empty() && kind.parts().iter().all(|known| known.name != part) {
         return None;
@@ -116,7 +116,7 @@ fn metrics(group: &str, version: &str, rest: &[&str]) -> Option<ResourceRef> {
     };
     let kind = measured(group, version, plural)?;
     let is_whole = rest.iter().all(|part| !part.is_empty());
-    // A pod is in a namespace, and a node is not.
+    // Pods are namespaced, and nodes are not.
     let is_placed =
         if kind.info().is_namespaced() { !namespace.is_empty() || name.is_empty() } else { namespace.is_empty() };
     (is_whole && is_placed).then(|| ResourceRef::object(kind, namespace, name))

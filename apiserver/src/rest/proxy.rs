@@ -24,7 +24,7 @@ use crate::request::{ResourceRef, Subresource};
 
 /// Timeout of a connection to a pod.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// Label on every slice that names its service.
+/// The label that links an EndpointSlice to its service.
 const SERVICE_NAME: &str = "kubernetes.io/service-name";
 
 /// Headers that are not forwarded to a pod.
@@ -47,7 +47,7 @@ impl<'a> Destination<'a> {
     }
 }
 
-/// Whether a request is to be forwarded.
+/// Returns whether the resource is a `proxy` subresource.
 pub fn is_meant(resource: &ResourceRef) -> bool {
     Destination::parse(resource).is_some()
 }
@@ -68,7 +68,7 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
     let uri: Uri = target.parse().map_err(|error| Error::bad_request(format!("{target}: {error}")))?;
     let pod: Ipv4Addr = address.parse().map_err(|error| Error::unavailable(format!("{address}: {error}")))?;
     if !handlers.registry().may_be_pod(pod) {
-        return Err(Error::unavailable(format!("address not allowed: {pod} is no address of a pod of this cluster")));
+        return Err(Error::unavailable(format!("address not allowed: {pod} is not a pod address in this cluster")));
     }
     let (mut parts, body) = request.into_parts();
     parts.uri = uri;
@@ -86,13 +86,12 @@ pub async fn serve(handlers: &Handlers, resource: &ResourceRef, request: Request
     Ok(answer)
 }
 
-/// Returns the path behind `proxy/`, with its encoding: `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH`.
+/// Returns the path after `proxy/`, still percent-encoded: `/api/v1/namespaces/NAMESPACE/pods/NAME/proxy/PATH`.
 fn raw_rest(path: &str) -> &str {
     path.splitn(9, '/').nth(8).unwrap_or_default()
 }
 
-/// Removes the headers that concern this connection, and those that identify the caller to this server: a pod is not to be
-/// trusted with them.
+/// Removes hop-by-hop headers, and the headers that identify the caller, which a pod must not see.
 fn keep_private(headers: &mut HeaderMap) {
     let named = headers.get_all(CONNECTION).iter().filter_map(|value| value.to_str().ok());
     let named: Vec<HeaderName> =
@@ -104,7 +103,7 @@ fn keep_private(headers: &mut HeaderMap) {
     }
 }
 
-/// Sends a request over a connection of its own.
+/// Sends a request over a new connection.
 async fn ask(gateway: Gateway, pod: SocketAddr, request: Request) -> Result<Response, LegacyError> {
     let connector = tower::service_fn(move |_: Uri| {
         let dialling = tokio::time::timeout(PATIENCE, gateway.dial(pod));

@@ -66,7 +66,7 @@ impl Query {
             limit: self.number("limit")?.and_then(|limit| usize::try_from(limit).ok()).unwrap_or(0),
             continue_token: self.text("continue").to_owned(),
             send_initial_events: self.optional_flag("sendInitialEvents"),
-            // Kubernetes' clients count on the answer that a revision has expired.
+            // Kubernetes clients rely on getting 410 Expired for a compacted revision.
             reaches_back: false,
         })
     }

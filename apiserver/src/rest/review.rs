@@ -1,4 +1,4 @@
-//! The reviews: may I or may they, what may I, who am I, whose token is it.
+//! Serves access reviews, rules reviews, `SelfSubjectReview` and `TokenReview`.
 
 use axum::extract::Request;
 use axum::response::Response;
@@ -34,7 +34,7 @@ pub async fn serve(handlers: Handlers, review: Review, request: Request) -> Resu
     let head = Head::read(handlers.clone(), &parts.uri, parts.headers)?;
     let body = head.body(body).await?;
     if head.writer.format.shape != Shape::Objects {
-        // Kubernetes: a review has no rows and no metadata.
+        // Kubernetes: a review cannot be returned as a table or as partial metadata.
         return Err(Error::not_acceptable(&Encoding::ALL.map(Encoding::content_type)));
     }
     let access = format!("{AUTHORIZATION}/v1");
@@ -70,7 +70,7 @@ pub async fn serve(handlers: Handlers, review: Review, request: Request) -> Resu
     }
 }
 
-/// Everybody who is known may ask about themselves. Questions about others need a permission.
+/// Authorizes a review. Any authenticated caller may review itself; reviews of others need a permission.
 fn permit(handlers: &Handlers, review: &Review) -> Result<(), Error> {
     let (group, resource, namespace) = match review {
         Review::Access | Review::Rules | Review::Subject => {
@@ -90,7 +90,7 @@ fn own_access(handlers: &Handlers, mut asked: SelfSubjectAccessReview) -> SelfSu
     asked
 }
 
-/// Kubernetes: exactly one of a resource and a path, and somebody.
+/// Reviews another user's access. Kubernetes requires exactly one of a resource and a path, and a user or groups.
 fn others_access(handlers: &Handlers, spec: &SubjectAccessReviewSpec) -> Result<SubjectAccessReviewStatus, Error> {
     let (resource, path) = (spec.resource_attributes.as_ref(), spec.non_resource_attributes.as_ref());
     if resource.is_some() == path.is_some() {
@@ -101,7 +101,7 @@ fn others_access(handlers: &Handlers, spec: &SubjectAccessReviewSpec) -> Result<
     if spec.user.is_empty() && spec.groups.is_empty() {
         return Err(Error::bad_request("spec: at least one of `user` and `groups` must be specified"));
     }
-    // The groups are those that were asked for, and no others.
+    // Use exactly the groups in the request, without adding implicit ones.
     let caller = Caller::reviewed(&spec.user, &spec.groups);
     Ok(access(handlers, &caller, resource, path))
 }
@@ -112,7 +112,7 @@ fn local_access(
     namespace: &str,
 ) -> Result<LocalSubjectAccessReview, Error> {
     if asked.spec.non_resource_attributes.is_some() {
-        return Err(Error::bad_request("spec.nonResourceAttributes: a local review is about resources"));
+        return Err(Error::bad_request("spec.nonResourceAttributes: must not be set in a local review"));
     }
     let resource = asked.spec.resource_attributes.as_ref();
     if resource.is_some_and(|resource| resource.namespace != namespace) {
@@ -184,7 +184,7 @@ fn user_info(caller: &Caller) -> UserInfo {
     }
 }
 
-/// Says whose token it is. Without audiences it is meant for the apiserver.
+/// Authenticates a token. The audience defaults to the apiserver.
 async fn token(handlers: &Handlers, spec: &TokenReviewSpec) -> Result<TokenReviewStatus, Error> {
     if spec.token.is_empty() {
         return Err(Error::bad_request("token is required for TokenReview in authentication"));

@@ -88,7 +88,7 @@ fn cells(object: &Object, now: Timestamp) -> Vec<Value> {
     }
 }
 
-/// Returns the metadata of an object as an object of its own.
+/// Returns the metadata of an object as a `PartialObjectMetadata`.
 pub fn partial(object: &Object) -> Value {
     json!({"kind": "PartialObjectMetadata", "apiVersion": "meta.k8s.io/v1", "metadata": object.meta()})
 }

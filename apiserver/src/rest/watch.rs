@@ -1,4 +1,4 @@
-//! Encodes watches: one event per line or per frame, for as long as the client stays.
+//! Encodes watch streams: one event per line or per frame, until the client disconnects.
 
 use axum::body::Body;
 use axum::response::Response;
@@ -25,7 +25,7 @@ use crate::request::Served;
 use crate::store::Revision;
 use crate::watch::{Event, Fate};
 
-/// Most watches are idle. A longer event takes room of its own (`answering.rs`).
+/// The bytes reserved for a watch, which is usually idle. A larger event makes its own reservation (`flow_control.rs`).
 const IDLE: AnswerBytes = AnswerBytes(1 << 10);
 /// Annotation of the bookmark that ends the initial events.
 const INITIAL_EVENTS_END: &str = "k8s.io/initial-events-end";
@@ -58,7 +58,7 @@ pub fn respond(watcher: Watch, writer: &Writer) -> Result<Response, Error> {
     stream_of(Body::from_stream(events.map(Ok::<_, std::convert::Infallible>)), writer)
 }
 
-/// Responds to a watch request whose revision is no longer kept. Kubernetes reports this as an event.
+/// Responds to a watch whose revision has been compacted. Kubernetes reports this as an `ERROR` event.
 pub fn expired(error: &Error, writer: &Writer) -> Result<Response, Error> {
     stream_of(Body::from(last_event(error, writer.format.encoding)), writer)
 }
@@ -150,7 +150,7 @@ fn line(word: &str, object: &[u8]) -> Vec<u8> {
     [b"{\"type\":\"", word.as_bytes(), b"\",\"object\":", object, b"}\n"].concat()
 }
 
-/// Kubernetes: the length of each event precedes it, in four bytes.
+/// Encodes a protobuf event. As in Kubernetes, a four-byte length precedes it.
 fn frame(word: &str, object: Vec<u8>) -> Vec<u8> {
     let event = WatchEvent { r#type: word.to_owned(), object: RawExtension { raw: object } }.encode_to_vec();
     let length = u32::try_from(event.len()).unwrap_or(u32::MAX).to_be_bytes();

@@ -1,4 +1,4 @@
-//! Watches and logs over a WebSocket, as web pages read them: a message for each event or each piece of a log.
+//! Watches and logs over a WebSocket, for browsers: one message per event or per log chunk.
 
 use std::sync::Arc;
 
@@ -20,18 +20,18 @@ use crate::handlers::Handlers;
 use crate::request::{ResourceRef, Subresource};
 use crate::streams::{goodbye, is_websocket, websocket};
 
-/// The form of the messages.
+/// The format of the messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// Each event is a text.
+    /// Each event is a text message.
     Events,
-    /// Each piece is sent as it is.
+    /// Each chunk is a binary message.
     Pieces,
-    /// Each piece is sent in base64 (Kubernetes: `base64.binary.k8s.io`).
+    /// Each chunk is a base64 text message (Kubernetes: `base64.binary.k8s.io`).
     Texts,
 }
 
-/// Whether an answer is to go into a WebSocket. Kubernetes: only watches and logs do.
+/// Returns whether a request is served over a WebSocket. Kubernetes only does that for watches and logs.
 pub fn is_meant(resource: &ResourceRef, request: &Request) -> bool {
     let watches = || Query::parse(request.uri()).is_ok_and(|query| query.flag("watch"));
     is_websocket(request.headers()) && (resource.subresource == Subresource::Log || watches())
@@ -42,7 +42,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     let (mut parts, body) = request.into_parts();
     let mut upgrade = websocket(&mut parts).await?;
     let seat = parts.extensions.get::<Arc<Seat>>().cloned();
-    // Kubernetes: the protocol is repeated, and changes nothing about a watch.
+    // Kubernetes echoes the requested subprotocol, which does not affect a watch.
     let wanted = upgrade.requested_protocols().next().cloned();
     let form = match (&resource.subresource, wanted.as_ref().map(HeaderValue::as_bytes)) {
         (Subresource::Log, Some(b"base64.binary.k8s.io")) => Form::Texts,
@@ -62,7 +62,7 @@ pub async fn serve(handlers: Handlers, resource: ResourceRef, request: Request) 
     Ok(upgrade.on_upgrade(move |socket| send(socket, answer, form, seat)))
 }
 
-/// Sends an answer until it ends, the client goes, or the client has left too much unread.
+/// Sends a response until it ends, the client disconnects, or the client has too much unread data.
 async fn send(socket: WebSocket, answer: Response, form: Form, seat: Option<Arc<Seat>>) {
     let (mut writer, mut reader) = socket.split();
     let sending = async {
@@ -80,7 +80,7 @@ async fn send(socket: WebSocket, answer: Response, form: Form, seat: Option<Arc<
         }
         drop(writer.send(goodbye()).await);
     };
-    // A client has nothing to say. Its pings are answered while it is read.
+    // Client messages are ignored, but reading is needed to respond to pings.
     let reading = async { while let Some(Ok(_)) = reader.next().await {} };
     tokio::select! {
         () = sending => {}
@@ -92,7 +92,7 @@ fn messages(form: Form, piece: Bytes) -> Vec<Message> {
     match form {
         Form::Pieces => vec![Message::binary(piece)],
         Form::Texts => vec![Message::text(BASE64_STANDARD.encode(piece))],
-        // An event is a line, and a piece has whole ones.
+        // Each event is one line, and a chunk contains only complete lines.
         Form::Events => {
             let lines = piece.split_inclusive(|byte| *byte == b'\n');
             lines.map(|line| Message::text(String::from_utf8_lossy(line).into_owned())).collect()

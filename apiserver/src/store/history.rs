@@ -52,7 +52,7 @@ pub struct History {
     changes: VecDeque<Change>,
     bytes: usize,
     max_bytes: usize,
-    /// Changes up to this revision are no longer kept.
+    /// Changes up to this revision have been dropped.
     compacted: Revision,
 }
 
@@ -63,7 +63,7 @@ impl History {
         Self { changes: VecDeque::new(), bytes: 0, max_bytes, compacted: after }
     }
 
-    /// Creates a history that ends with these changes, the last of which made `revision`.
+    /// Creates a history from its most recent changes, the last of which is at `revision`.
     #[must_use]
     pub fn resumed(changes: Vec<Change>, revision: Revision, max_bytes: usize) -> Self {
         let after = changes.first().map_or(revision, |first| first.revision.saturating_sub(1));
@@ -88,7 +88,7 @@ impl History {
         self.changes.range(self.changes.len().saturating_sub(count)..).cloned().collect()
     }
 
-    /// Changes the size limit. It holds from the next changes on.
+    /// Sets the size limit. It takes effect when the next changes are added.
     pub fn keep(&mut self, max_bytes: usize) {
         self.max_bytes = max_bytes;
     }
@@ -107,8 +107,8 @@ impl History {
         }
     }
 
-    /// Returns the changes after a revision, up to a limit. If some of them are no longer kept, returns `Err` with the
-    /// oldest revision from which a reader can continue.
+    /// Returns the changes after a revision, up to a limit. If some have been compacted, returns `Err` with the oldest
+    /// revision from which a reader can continue.
     pub fn after(&self, revision: Revision, limit: Limit) -> Result<Vec<Change>, Revision> {
         if revision < self.compacted {
             return Err(self.compacted);
@@ -123,7 +123,7 @@ impl History {
         Ok(within.cloned().collect())
     }
 
-    /// Returns the value of a key before its removal, if that is still kept.
+    /// Returns the value of a key before its removal, if the history still has it.
     pub fn value_before_removal(&self, key: &str) -> Option<Bytes> {
         let last = self.changes.iter().rev().find(|change| change.key.as_ref() == key)?;
         last.previous.as_ref().filter(|_| last.value.is_none()).map(|entry| entry.value.clone())

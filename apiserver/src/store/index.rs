@@ -1,7 +1,7 @@
-//! The index from terms to keys: serves selectors, and is updated with every change.
+//! The index from terms to keys. It serves selectors, and is updated with every change.
 //!
-//! A term is the hash of its meaning. If two meanings have the same hash, a lookup also finds objects that do not
-//! match. It never misses one.
+//! A term is the hash of a label or field with its value. After a hash collision, a lookup may return objects that do
+//! not match, but it never misses one.
 
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
@@ -13,7 +13,7 @@ use squall_api::Kind;
 
 use crate::scan;
 
-/// The collection, the sort, the name and the value of a term.
+/// The input of a term's hash: collection, `LABEL` or `FIELD`, name and value.
 type Meaning<'a> = (&'a str, &'a str, &'a str, &'a str);
 
 const LABEL: &str = "label";
@@ -24,13 +24,13 @@ const FIELD: &str = "field";
 pub struct Term(u64);
 
 impl Term {
-    /// The object has a label with this key and value.
+    /// Returns the term for a label with this key and value.
     #[must_use]
     pub fn label(collection: &str, key: &str, value: &str) -> Self {
         Self::of((collection, LABEL, key, value))
     }
 
-    /// A field of the object has this value.
+    /// Returns the term for a field with this value.
     #[must_use]
     pub fn field(collection: &str, name: &str, value: &str) -> Self {
         Self::of((collection, FIELD, name, value))
@@ -83,7 +83,7 @@ impl Index {
             group.into_iter().flat_map(|term| self.keys(term, prefix, start))
         };
         let mut counters: Vec<_> = groups.iter().map(keys).collect();
-        // All advance at the same pace: the first to end has the fewest.
+        // Advance all iterators in lockstep. The first to end has the fewest keys.
         let fewest = loop {
             match counters.iter_mut().position(|counter| counter.next().is_none()) {
                 Some(place) => break place,
@@ -95,19 +95,19 @@ impl Index {
     }
 }
 
-/// Returns what the terms of an object mean. One that cannot be decoded has none: reading it fails anyway.
+/// Returns the term sources of an object. An undecodable object has none, because reading it fails anyway.
 fn meanings<'a>(collection: &'a str, kind: Option<Kind>, value: Option<&'a [u8]>) -> Vec<Meaning<'a>> {
-    let mut meanings = Vec::new();
-    let Some(value) = value else { return meanings };
-    let _ = scan::for_each_label(value, |key, value| meanings.push((collection, LABEL, key, value)));
+    let mut sources = Vec::new();
+    let Some(value) = value else { return sources };
+    let _ = scan::for_each_label(value, |key, value| sources.push((collection, LABEL, key, value)));
     for field in kind.into_iter().flat_map(scan::fields).filter(|field| field.indexed) {
-        meanings.extend(field.read(value).map(|text| (collection, FIELD, field.name, text)));
+        sources.extend(field.read(value).map(|text| (collection, FIELD, field.name, text)));
     }
-    meanings
+    sources
 }
 
-/// Returns the collection of an object, `deployments.apps`, and its kind if that is built in. Others are custom: their
-/// groups have a dot.
+/// Returns the collection of a key, such as `deployments.apps`, and its kind if it is built in. Custom kinds are
+/// recognized by the dot in their group.
 fn collection_of(key: &str) -> Option<(&str, Option<Kind>)> {
     let (collection, _) = key.split_once('/')?;
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));

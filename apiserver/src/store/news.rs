@@ -1,5 +1,5 @@
-//! Wakes those who wait for changes of a collection, and nobody else: a controller-manager has dozens of watches, of which
-//! one write matters to one.
+//! Wakes only the watchers of the collection that changed. A controller-manager has dozens of watches, and a write
+//! usually concerns just one.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::sync::watch;
 use super::history::Change;
 use super::transaction::Revision;
 
-/// The revision of the last change of each collection that somebody has asked for.
+/// The revision of the last change of each collection that has been subscribed to.
 #[derive(Debug, Default)]
 pub struct News(Mutex<BTreeMap<Box<str>, watch::Sender<Revision>>>);
 
@@ -19,8 +19,8 @@ fn collection_of(key: &str) -> &str {
     key.split_once('/').map_or(key, |(collection, _)| collection)
 }
 
-/// Returns what to report of a change: its key and revision. The store's own notes, whose keys begin with `@`, may be written
-/// again with the same value, which is no news.
+/// Returns the key and revision to notify for a change. Internal keys, which start with `@`, are skipped if they are
+/// rewritten with the same value.
 pub fn of(change: &Change) -> Option<(Arc<str>, Revision)> {
     let is_new = || change.previous.as_ref().map(|entry| &entry.value) != change.value.as_ref();
     (!change.key.starts_with('@') || is_new()).then(|| (change.key.clone(), change.revision))
@@ -31,7 +31,8 @@ impl News {
         self.0.lock()
     }
 
-    /// Follows the collection of a key. `latest` returns the revision of the last change that may have been reported already.
+    /// Subscribes to the collection of `key`. `latest` returns the revision of the last change that may already have
+    /// been notified.
     pub fn follow(&self, key: &str, latest: impl FnOnce() -> Revision) -> watch::Receiver<Revision> {
         let mut map = self.map();
         let collection = collection_of(key);
@@ -44,7 +45,7 @@ impl News {
         receiver
     }
 
-    /// Notifies of changes, in their order.
+    /// Notifies the subscribers of each change, in order.
     pub fn notify(&self, changes: &[(Arc<str>, Revision)]) {
         let map = self.map();
         for (key, revision) in changes {
@@ -54,7 +55,7 @@ impl News {
         }
     }
 
-    /// Notifies everybody that anything may have changed up to a revision.
+    /// Notifies all subscribers that anything may have changed up to `revision`.
     pub fn notify_all(&self, revision: Revision) {
         for sender in self.map().values() {
             sender.send_replace(revision);

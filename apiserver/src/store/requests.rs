@@ -1,6 +1,7 @@
-//! The outcomes of the last transactions by request ID, which identify repetitions.
+//! The outcomes of recent transactions by request ID, used to deduplicate retries.
 //!
-//! Not a part of [`super::State`], whose clones must stay cheap. But equally deterministic, and part of every snapshot.
+//! This is not part of [`super::State`], whose clones must stay cheap. It is equally deterministic, and included in
+//! every snapshot.
 
 use std::collections::{HashMap, VecDeque};
 

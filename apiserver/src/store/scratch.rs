@@ -2,7 +2,7 @@
 
 use super::{Change, Outcome, Requests, State, Transaction};
 
-/// Keeps every change.
+/// A store that records every change.
 #[derive(Default)]
 pub(crate) struct Store {
     pub(crate) state: State,

@@ -1,4 +1,4 @@
-//! The map itself and the one way to change it.
+//! The key-value map, which only transactions can change.
 
 use std::ops::Bound;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl State {
             .take_while(move |(key, _)| key.starts_with(prefix))
     }
 
-    /// Applies a transaction. A repetition changes nothing and returns the outcome of the first time.
+    /// Applies a transaction. A duplicate changes nothing and returns the original outcome.
     pub fn apply(&mut self, transaction: Transaction, requests: &mut Requests, changes: &mut Vec<Change>) -> Outcome {
         if let Some(outcome) = requests.outcome(&transaction.request_id) {
             return outcome;
@@ -98,7 +98,7 @@ impl State {
         }
     }
 
-    /// Deleting a key that does not exist is no change.
+    /// Applies one write and returns the change. Deleting a missing key changes nothing.
     fn write(&mut self, write: Write, author: &Bytes) -> Option<Change> {
         let (key, previous) = match self.entries.get_key_value(write.key.as_str()) {
             Some((key, entry)) => (key.clone(), Some(entry.clone())),
@@ -166,8 +166,8 @@ impl State {
         self.index.change(key, old.as_ref().map(|old| &*old.value), None);
     }
 
-    /// Returns the entries of a range that may have one term of each group, in key order: all that have, and a few
-    /// others. Without groups, returns all entries.
+    /// Returns, in key order, a superset of the entries in a range that have one term from each group. Without groups,
+    /// returns all entries.
     pub fn candidates<'a>(
         &'a self,
         prefix: &'a str,
@@ -180,7 +180,7 @@ impl State {
         if let [group] = groups
             && let [term] = group.as_slice()
         {
-            // Nothing to choose or to merge, so a page reads no more than it shows.
+            // A single term needs no merging, so iterate lazily: a page then reads only its own entries.
             let keys = self.index.keys(*term, prefix, start);
             return Box::new(keys.filter_map(|key| Some((key.as_ref(), self.entries.get(key)?))));
         }

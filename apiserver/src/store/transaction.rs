@@ -6,13 +6,13 @@ use serde::{Deserialize, Serialize};
 /// The number of changes so far. Each put or delete increments it. The revision of a key is that of its last change.
 pub type Revision = u64;
 
-/// A random ID by which a repeated transaction is recognized.
+/// A random ID that identifies retries of a transaction.
 pub type RequestId = [u8; 16];
 
 /// Writes that happen together, if all comparisons hold when the transaction is applied.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Transaction {
-    /// Identifies repetitions.
+    /// Identifies retries.
     pub request_id: RequestId,
     /// Conditions for the writes.
     pub compares: Vec<Compare>,
@@ -50,7 +50,7 @@ pub struct Write {
 }
 
 /// The result of a transaction.
-// openraft asks for serde; our own encoding is in `raft::codec`.
+// openraft requires serde. Squall's own encoding is in `raft::codec`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Outcome {
     /// All writes happened. Holds the revision of the last one.

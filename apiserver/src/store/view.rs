@@ -20,9 +20,9 @@ use crate::keys;
 const RECENT_HASHES: usize = 512;
 /// Size of the changes that are kept for watches and for the next pages of lists.
 const HISTORY_BYTES: usize = 16 << 20;
-/// In a large cluster, more changes while a list is read: it may keep this for each key.
+/// Additional history per key, because a large cluster changes more while a list is being read.
 const HISTORY_BYTES_PER_KEY: usize = 512;
-/// Size of the changes after which idle watches catch up.
+/// The size of the changes after which idle watches are woken to catch up.
 const PACE_BYTES: usize = HISTORY_BYTES / 8;
 
 /// The latest state, the latest changes, and a signal for new ones. Only the state machine writes it.
@@ -34,9 +34,9 @@ pub struct View {
     recent_hashes: Mutex<VecDeque<(Revision, u64)>>,
     revision: watch::Sender<Revision>,
     news: News,
-    /// The revision of the last change of anything but a Lease.
+    /// The revision of the last change to anything except a Lease.
     activity: watch::Sender<Revision>,
-    /// Grows now and then, long before the history forgets what came after the last time.
+    /// Incremented after every [`CATCH_UP_BYTES`] of changes, long before the history drops them.
     pace: watch::Sender<u64>,
     unpaced: AtomicUsize,
     applied_index: watch::Sender<u64>,
@@ -109,34 +109,35 @@ impl View {
         self.history().value_before_removal(key)
     }
 
-    /// Returns the store's revision, with a signal when it grows.
+    /// Returns a receiver of the store's revision.
     #[must_use]
     pub fn watch_revision(&self) -> watch::Receiver<Revision> {
         self.revision.subscribe()
     }
 
-    /// Returns a signal for each change but those of Leases, which an idle cluster renews all the time.
+    /// Returns a receiver that is notified of every change except those to Leases, which even an idle cluster renews
+    /// constantly.
     #[must_use]
     pub fn watch_activity(&self) -> watch::Receiver<Revision> {
         self.activity.subscribe()
     }
 
-    /// Returns the revision of the last change of a collection, with a signal when it grows. The key is any in it.
+    /// Returns a receiver of the revision of the last change in the collection that contains `key`.
     ///
-    /// A reader of the state's revision finds every change up to that one reported here afterwards.
+    /// Once a revision is visible in the state, every change up to it has already been reported here.
     #[must_use]
     pub fn watch_collection(&self, key: &str) -> watch::Receiver<Revision> {
         self.news.follow(key, || self.history().newest())
     }
 
-    /// Returns a signal for those who wait for a rare change: they go on to the current revision then, and so never fall
-    /// behind what the history keeps.
+    /// Returns a receiver that periodically wakes idle watches. They then advance to the current revision, and so never
+    /// fall behind the history.
     #[must_use]
     pub fn watch_pace(&self) -> watch::Receiver<u64> {
         self.pace.subscribe()
     }
 
-    /// Returns the index of the last applied log entry, with a signal when it grows.
+    /// Returns a receiver of the index of the last applied log entry.
     #[must_use]
     pub fn watch_applied(&self) -> watch::Receiver<u64> {
         self.applied_index.subscribe()
@@ -145,7 +146,7 @@ impl View {
     /// Publishes a new state and the changes that led to it.
     pub fn publish(&self, state: State, changes: Vec<Change>, applied_index: u64) {
         let revision = state.revision();
-        // History first: a reader who sees the revision must find its changes. Then the news, for the same reason.
+        // Update the history and the notifier before the state: a reader that sees the revision must find its changes.
         let reported: Vec<(Arc<str>, Revision)> = changes.iter().filter_map(news::of).collect();
         let bytes = changes.iter().map(Change::bytes).fold(0, usize::saturating_add);
         {

@@ -1,4 +1,4 @@
-//! Streams in a WebSocket: each message begins with the number of its channel (Kubernetes: `channel.k8s.io`).
+//! Streams in a WebSocket: each message starts with its channel number (Kubernetes: `channel.k8s.io`).
 
 use std::pin::pin;
 
@@ -11,25 +11,25 @@ use tokio::sync::mpsc;
 
 use super::{PARTING, PIECE, Received, SILENCE, Sent, StreamId};
 
-/// The channel whose messages name another channel that ends (since `v5`).
+/// The channel for close signals (since `v5`). Each message names the channel to close.
 const END: u8 = 255;
 
-/// The form of messages.
+/// The message format of a subprotocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Form {
-    /// Whether they are texts: a digit, and base64.
+    /// Whether messages are text: a channel digit followed by base64.
     pub is_text: bool,
-    /// Whether the client can end a channel before the connection.
+    /// Whether the client can close a single channel.
     pub has_ends: bool,
 }
 
 impl Form {
-    /// Returns the form of a protocol: `v5.channel.k8s.io`, `base64.channel.k8s.io`.
+    /// Returns the format of a subprotocol such as `v5.channel.k8s.io` or `base64.channel.k8s.io`.
     pub fn of(protocol: &str) -> Self {
         Self { is_text: protocol.contains("base64."), has_ends: protocol.starts_with("v5.") }
     }
 
-    /// Reads a message. `None` if it says nothing.
+    /// Decodes a message. Returns `None` if it is empty or malformed.
     fn read(self, message: &Bytes) -> Option<Received> {
         let first = *message.first()?;
         let rest = message.slice(1..);
@@ -43,7 +43,7 @@ impl Form {
         Some(Received::Data(first.into(), rest))
     }
 
-    /// Writes a message. `None` if this form has none for it.
+    /// Encodes an event. Returns `None` if the format has no message for it.
     fn write(self, sent: &Sent) -> Option<Message> {
         let number = |id: StreamId| u8::try_from(id).ok();
         match sent {
@@ -52,13 +52,13 @@ impl Form {
                 Some(Message::text(format!("{digit}{}", BASE64_STANDARD.encode(data))))
             }
             Sent::Data(id, data) => Some(Message::binary([&[number(*id)?], data.as_ref()].concat())),
-            // Only clients end single channels.
+            // Only clients close single channels.
             Sent::End(_) => None,
         }
     }
 }
 
-/// Returns the bytes of a message; `None` if it has none, as a ping.
+/// Returns the payload of a message, or `None` for control messages such as pings.
 pub fn content(message: Message) -> Option<Bytes> {
     match message {
         Message::Binary(bytes) => Some(bytes),
@@ -67,18 +67,18 @@ pub fn content(message: Message) -> Option<Bytes> {
     }
 }
 
-/// Ends a connection. Clients take any other end for a failure.
+/// Returns a normal close message. Clients treat any other way of closing as a failure.
 pub fn goodbye() -> Message {
     Message::Close(Some(CloseFrame { code: close_code::NORMAL, reason: Utf8Bytes::default() }))
 }
 
-/// Carries streams until the client or this server ends the connection.
+/// Relays streams until either side closes the connection.
 pub async fn carry(socket: WebSocket, form: Form, received: mpsc::Sender<Received>, mut sent: mpsc::Receiver<Sent>) {
     let (mut writer, mut reader) = socket.split();
     let mut reading = pin!(async {
         while let Some(Ok(message)) = reader.next().await {
             let mut news = content(message).and_then(|bytes| form.read(&bytes));
-            // Long messages wait in pieces: what waits is bounded by their number.
+            // Split long messages into chunks, because the queue is bounded by count.
             while let Some(Received::Data(id, bytes)) = &mut news
                 && bytes.len() > PIECE
             {
@@ -86,7 +86,7 @@ pub async fn carry(socket: WebSocket, form: Form, received: mpsc::Sender<Receive
                 drop(received.send(piece).await);
             }
             if let Some(news) = news {
-                // A command that has ended reads no more; the rest of its input is dropped.
+                // If the command has exited, the remaining input is dropped.
                 drop(received.send(news).await);
             }
         }

@@ -1,37 +1,37 @@
-//! The frames of SPDY/3.1. Pure.
+//! SPDY/3.1 frames. Pure functions.
 
 use bytes::Bytes;
 
 use super::StreamId;
 use super::spdy::Malformed;
 
-/// Length of the head of each frame.
+/// The length of a frame header.
 pub const HEAD: usize = 8;
 /// The flag of the last frame of a stream.
 const LAST: u8 = 1;
-/// The version that control frames name.
+/// The protocol version in control frames.
 const VERSION: u16 = 3;
-/// The bit that control frames begin with.
+/// The first bit of every control frame.
 const CONTROL: u32 = 1 << 31;
 
-/// The kinds of control frames that concern this server.
+/// The control frame types that this server handles.
 pub const SYN_STREAM: u16 = 1;
 pub const SYN_REPLY: u16 = 2;
 pub const RST_STREAM: u16 = 3;
 pub const PING: u16 = 6;
 pub const HEADERS: u16 = 8;
 
-/// The head of a frame.
+/// The header of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Head {
-    /// Bytes of a stream follow.
+    /// Stream data follows.
     Data { stream: StreamId, is_last: bool, length: usize },
     /// A control frame follows.
     Control { kind: u16, is_last: bool, length: usize },
 }
 
 impl Head {
-    /// Reads the head of a frame.
+    /// Parses a frame header.
     pub fn read(bytes: [u8; HEAD]) -> Result<Self, Malformed> {
         let [a, b, c, d, flags, x, y, z] = bytes;
         let length = usize::try_from(u32::from_be_bytes([0, x, y, z])).map_err(|_| Malformed("length"))?;
@@ -46,23 +46,23 @@ impl Head {
     }
 }
 
-/// Returns the stream that a control frame is about.
+/// Returns the stream ID in the body of a control frame.
 pub fn stream_of(body: &[u8]) -> Result<StreamId, Malformed> {
     let first = body.first_chunk().ok_or(Malformed("control frame"))?;
     Ok(u32::from_be_bytes(*first) & !CONTROL)
 }
 
-/// Writes bytes of a stream. They must be shorter than 16 MiB.
+/// Encodes a data frame. `bytes` must be shorter than 16 MiB.
 pub fn data(stream: StreamId, bytes: &[u8]) -> Bytes {
     frame((stream & !CONTROL).to_be_bytes(), 0, bytes)
 }
 
-/// Writes the end of a stream.
+/// Encodes the frame that closes a stream.
 pub fn end(stream: StreamId) -> Bytes {
     frame((stream & !CONTROL).to_be_bytes(), LAST, &[])
 }
 
-/// Writes a control frame.
+/// Encodes a control frame.
 pub fn control(kind: u16, body: &[u8]) -> Bytes {
     let ([a, b], [c, d]) = ((VERSION | 0x8000).to_be_bytes(), kind.to_be_bytes());
     frame([a, b, c, d], 0, body)

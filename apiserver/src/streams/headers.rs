@@ -10,7 +10,7 @@ use super::spdy::Malformed;
 /// Maximum length of the headers of a stream.
 const MOST_BYTES: usize = 16 << 10;
 
-/// The words that the dictionary begins with, each after its length.
+/// The first part of the dictionary. Each word is prefixed with its length.
 const WORDS: &str = "options,head,post,put,delete,trace,accept,accept-charset,accept-encoding,accept-language,\
     accept-ranges,age,allow,authorization,cache-control,connection,content-base,content-encoding,content-language,\
     content-length,content-location,content-md5,content-range,content-type,date,etag,expect,expires,from,host,if-match,\
@@ -18,7 +18,7 @@ const WORDS: &str = "options,head,post,put,delete,trace,accept,accept-charset,ac
     proxy-authenticate,proxy-authorization,range,referer,retry-after,server,te,trailer,transfer-encoding,upgrade,\
     user-agent,vary,via,warning,www-authenticate,method,get,status,200 OK,version,HTTP/1.1,url,public,set-cookie,\
     keep-alive,origin";
-/// The text that it ends with.
+/// The second part of the dictionary.
 const TEXT: &str = "100101201202205206300302303304305306307402405406407408409410411412413414415416417502504505203 \
     Non-Authoritative Information204 No Content301 Moved Permanently400 Bad Request401 Unauthorized403 Forbidden404 Not \
     Found500 Internal Server Error501 Not Implemented503 Service UnavailableJan Feb Mar Apr May Jun Jul Aug Sept Oct Nov \
@@ -35,11 +35,11 @@ fn length(text: &str) -> [u8; 4] {
     u32::try_from(text.len()).unwrap_or(u32::MAX).to_be_bytes()
 }
 
-/// Reads the headers of a connection. Each depends on those before it.
+/// Decompresses the header blocks of a connection. Each block depends on the previous ones.
 pub struct Reader(Decompress);
 
 impl Reader {
-    /// Reads the headers of a new connection.
+    /// Creates the reader for a new connection.
     pub fn new() -> Self {
         Self(Decompress::new(true))
     }
@@ -76,7 +76,7 @@ impl Reader {
     }
 }
 
-/// Parses headers: their number, and each name and value after its length.
+/// Parses a header block: the number of headers, then each length-prefixed name and value.
 fn parse(text: &[u8]) -> Option<Headers> {
     let mut rest = text;
     let mut headers = Headers::new();
@@ -100,21 +100,21 @@ fn word(rest: &mut &[u8]) -> Option<String> {
     String::from_utf8(word.to_vec()).ok()
 }
 
-/// Headers that say nothing, as zlib stores them without compression: a block with the number of headers, and an empty one,
-/// after which a reader knows that nothing is missing. Each begins with its length, also inverted. To compress them would
-/// take 300 KiB for each connection.
+/// An empty header list as two stored (uncompressed) zlib blocks: one with the header count, and an empty one as the
+/// sync marker. Each block starts with its length and the inverted length. A real compressor would use 300 KiB per
+/// connection.
 const NOTHING: [u8; 14] = [0, 4, 0, !4, !0, 0, 0, 0, 0, 0, 0, 0, !0, !0];
 
-/// Writes the headers of a connection, which are all empty.
+/// Writes the header blocks of a connection, which are all empty.
 #[derive(Debug, Default)]
 pub struct Writer {
     has_begun: bool,
 }
 
 impl Writer {
-    /// Returns headers that say nothing.
+    /// Returns an empty header block.
     pub fn nothing(&mut self) -> Vec<u8> {
-        // The first block follows the head of the whole.
+        // The first block is preceded by the zlib header.
         let head: &[u8] = if self.has_begun { &[] } else { &[0x78, 0x01] };
         self.has_begun = true;
         [head, &NOTHING].concat()
@@ -127,7 +127,7 @@ mod tests {
 
     use super::*;
 
-    /// Compresses as clients do, with the dictionary.
+    /// Compresses headers with the dictionary, as clients do.
     fn block(compress: &mut Compress, headers: &[(&str, &str)]) -> Vec<u8> {
         let count = u32::try_from(headers.len()).unwrap().to_be_bytes().to_vec();
         let words = headers.iter().flat_map(|(name, value)| [*name, *value]);
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn the_dictionary_is_that_of_the_protocol() {
-        // The Adler-32 checksum by which zlib knows it.
+        // The Adler-32 checksum by which zlib identifies the dictionary.
         let checksum = Compress::new(Compression::best(), true).set_dictionary(&DICTIONARY).ok();
         assert_eq!((DICTIONARY.len(), checksum), (1_423, Some(0xe3c6_a7c2)));
     }

@@ -1,7 +1,7 @@
-//! Connections that carry several streams of bytes, as `kubectl exec` and `kubectl port-forward` open them.
+//! Connections that multiplex byte streams, as `kubectl exec` and `kubectl port-forward` use them.
 //!
-//! `upgrade` agrees on a protocol with the client: the messages of a WebSocket begin with the number of a channel
-//! (`channels`), or the connection speaks SPDY (`spdy`, whose parts are `frame` and `headers`), directly or within a WebSocket.
+//! `upgrade` negotiates a protocol with the client. Either each WebSocket message starts with a channel number
+//! (`channels`), or the connection uses SPDY (`spdy`, `frame` and `headers`), directly or tunneled in a WebSocket.
 
 mod channels;
 mod frame;
@@ -19,45 +19,46 @@ pub use channels::goodbye;
 pub use spdy::decode as decode_spdy;
 pub use upgrade::{Upgrade, is_websocket, websocket};
 
-/// Number of pieces that may wait in each direction.
+/// The number of chunks that may be queued in each direction.
 pub const WAITING: usize = 16;
-/// Maximum length of such a piece.
+/// The maximum length of a queued chunk.
 const PIECE: usize = 16 << 10;
-/// A connection that has been silent for this long is tried, lest it outlives a client that vanished.
+/// An idle connection is pinged after this long, to detect a client that has disappeared.
 const SILENCE: Duration = Duration::from_secs(30);
-/// How long a client has to read the end of its streams before the connection ends.
+/// How long a client has to read the end of its streams before the connection is closed.
 const PARTING: Duration = Duration::from_secs(1);
 
-/// The number of a stream. Clients of SPDY choose it; in a WebSocket it is the number of a channel.
+/// The ID of a stream. SPDY clients choose it; in a WebSocket it is the channel number.
 pub type StreamId = u32;
 
 /// The headers of a stream, with names in lower case. Only SPDY has them.
 pub type Headers = BTreeMap<String, String>;
 
-/// News from the client.
+/// An event from the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Received {
-    /// A stream begins.
+    /// The client opened a stream.
     Opened(StreamId, Headers),
-    /// Some of its bytes.
+    /// Data on a stream.
     Data(StreamId, Bytes),
-    /// The client sends no more in this stream.
+    /// The client closed its side of a stream.
     Ended(StreamId),
 }
 
-/// News for the client.
+/// An event for the client.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Sent {
-    /// Some bytes.
+    /// Data on a stream.
     Data(StreamId, Bytes),
-    /// No more follow in this stream.
+    /// The server closes its side of a stream.
     End(StreamId),
 }
 
-/// The streams of one connection. It ends once `sent` is dropped; `received` ends when the client has gone.
+/// The streams of one connection. Dropping `sent` closes the connection, and `received` ends when the client
+/// disconnects.
 pub struct Streams {
-    /// News from the client.
+    /// Events from the client.
     pub received: mpsc::Receiver<Received>,
-    /// News for it.
+    /// Events for the client.
     pub sent: mpsc::Sender<Sent>,
 }

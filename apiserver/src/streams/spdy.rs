@@ -1,5 +1,5 @@
-//! SPDY/3.1, the protocol in which Kubernetes' clients carry several streams over one connection. Only its framing is left
-//! of it: those clients neither push streams nor control their flow.
+//! SPDY/3.1, which Kubernetes clients use to multiplex streams over one connection. Only the framing is implemented,
+//! because those clients use neither server push nor flow control.
 
 use std::io;
 use std::pin::pin;
@@ -14,10 +14,10 @@ use super::{PARTING, PIECE, Received, SILENCE, Sent, WAITING, headers};
 
 /// Maximum length of a control frame.
 const MOST_CONTROL: usize = 32 << 10;
-/// The number of this server's pings. Those of clients are odd.
+/// The ID of this server's pings. Client pings have odd IDs.
 const OUR_PING: u32 = 2;
 
-/// The part of a connection that does not follow the protocol.
+/// A protocol violation. The string names the malformed part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("malformed {0}")]
 pub struct Malformed(pub &'static str);
@@ -28,7 +28,7 @@ impl From<Malformed> for io::Error {
     }
 }
 
-/// Carries streams until the client or this server ends the connection.
+/// Relays streams until either side closes the connection.
 pub async fn carry<C>(connection: C, received: mpsc::Sender<Received>, sent: mpsc::Receiver<Sent>) -> io::Result<()>
 where
     C: AsyncRead + AsyncWrite,
@@ -44,9 +44,9 @@ where
     Ok(())
 }
 
-/// Reads a connection as a function of bytes: tests feed it hostile input.
+/// Decodes the bytes of a connection. This is a fuzzing entry point.
 pub fn decode(mut bytes: &[u8]) -> io::Result<()> {
-    // Nobody receives anything, so that nothing waits.
+    // The receivers are dropped, so sending never blocks.
     let (received, replies) = (mpsc::channel(1).0, mpsc::channel(1).0);
     read(&mut bytes, received, replies).now_or_never().unwrap_or(Ok(()))
 }
@@ -63,11 +63,11 @@ async fn read(
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => return Ok(()),
             read => read?,
         };
-        // News for a session that has ended is dropped, and so are answers once nothing is written any more.
+        // Events are dropped once the session has ended, and replies once the writer has stopped.
         let told = async |news| drop(received.send(news).await);
         let (kind, is_last, length) = match Head::read(head)? {
             Head::Data { stream, is_last, length } => {
-                // A long frame is passed on in pieces.
+                // Forward a long frame in chunks.
                 let mut left = length;
                 while left > 0 {
                     let piece = piece(&mut reader, left.min(PIECE)).await?;
@@ -86,7 +86,7 @@ async fn read(
         match kind {
             frame::SYN_STREAM => {
                 let stream = frame::stream_of(&body)?;
-                // The stream that it belongs to and its priority precede the headers.
+                // The stream ID, associated stream ID and priority precede the headers.
                 let opened = headers.read(body.get(10..).unwrap_or_default())?;
                 let reply = [&stream.to_be_bytes()[..], &answers.nothing()].concat();
                 drop(replies.send(frame::control(frame::SYN_REPLY, &reply)).await);
@@ -95,10 +95,10 @@ async fn read(
                     told(Received::Ended(stream)).await;
                 }
             }
-            // Later headers depend on these, which say nothing of interest.
+            // These headers are unused, but must be decompressed because later blocks depend on them.
             frame::HEADERS | frame::SYN_REPLY => drop(headers.read(body.get(4..).unwrap_or_default())?),
             frame::RST_STREAM => told(Received::Ended(frame::stream_of(&body)?)).await,
-            // Ours come back with their even number.
+            // Only echo client pings. Even IDs are replies to this server's pings.
             frame::PING if frame::stream_of(&body)? % 2 == 1 => {
                 drop(replies.send(frame::control(frame::PING, &body)).await);
             }
@@ -108,9 +108,9 @@ async fn read(
 }
 
 async fn piece(reader: &mut (impl AsyncRead + Unpin), length: usize) -> io::Result<Bytes> {
-    let mut piece = vec![0; length];
-    reader.read_exact(&mut piece).await?;
-    Ok(piece.into())
+    let mut buffer = vec![0; length];
+    reader.read_exact(&mut buffer).await?;
+    Ok(buffer.into())
 }
 
 async fn write(
@@ -120,7 +120,7 @@ async fn write(
 ) -> io::Result<()> {
     loop {
         let frame = tokio::select! {
-            // A stream is accepted before anything is sent in it.
+            // A stream's SYN_REPLY must be sent before any of its data.
             biased;
             Some(reply) = replies.recv() => reply,
             news = sent.recv() => match news {

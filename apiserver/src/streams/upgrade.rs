@@ -1,4 +1,4 @@
-//! Agrees with a client on how to carry several streams, and hands its connection over.
+//! Negotiates a streaming protocol with the client, and upgrades the connection.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -20,16 +20,16 @@ use super::channels::{self, Form};
 use super::{PARTING, PIECE, Streams, WAITING, spdy};
 use crate::front::fairness::{Room, Seat};
 
-/// The header by which clients of SPDY name what they want to speak over it.
+/// The header in which SPDY clients list their stream protocols.
 const STREAM_PROTOCOL: &str = "x-stream-protocol-version";
-/// The name of SPDY as a protocol, and the beginning of the names of those that carry it in a WebSocket.
+/// The SPDY protocol name. It is also the prefix of the WebSocket subprotocols that tunnel SPDY.
 const SPDY: &str = "SPDY/3.1";
-/// Maximum length of a message. Clients send pieces of 32 KiB.
+/// The maximum length of a message. Clients send chunks of 32 KiB.
 const MOST_MESSAGE: usize = 1 << 20;
-/// Room for the pieces that wait in both directions.
+/// The bytes reserved for the queued chunks in both directions.
 const ROOM: usize = 2 * WAITING * PIECE;
 
-/// Whether a client asks for a WebSocket.
+/// Returns whether a client requests a WebSocket.
 pub fn is_websocket(headers: &HeaderMap) -> bool {
     asks_for(headers, "websocket")
 }
@@ -38,11 +38,11 @@ fn asks_for(headers: &HeaderMap, protocol: &str) -> bool {
     headers.get(UPGRADE).is_some_and(|value| value.as_bytes().eq_ignore_ascii_case(protocol.as_bytes()))
 }
 
-/// A connection that is to carry streams.
+/// A negotiated connection upgrade.
 pub struct Upgrade {
     protocol: &'static str,
     way: Way,
-    /// Held for as long as the streams are open.
+    /// The seat and byte reservation, held while the streams are open.
     share: Option<(Arc<Seat>, Room)>,
 }
 
@@ -52,7 +52,8 @@ enum Way {
 }
 
 impl Upgrade {
-    /// Chooses the best protocol that the client knows. The lists name those for a WebSocket and for SPDY, the best first.
+    /// Negotiates the protocol. `web` and `spdy` list the supported WebSocket and SPDY protocols, the preferred one
+    /// first.
     pub async fn choose(parts: &mut Parts, web: &[&'static str], spdy: &[&'static str]) -> Result<Self, Error> {
         let seat: Option<Arc<Seat>> = parts.extensions.get().cloned();
         let room = |seat: Arc<Seat>| seat.room(ROOM).map(|room| (seat, room));
@@ -70,17 +71,17 @@ impl Upgrade {
         Ok(Self { protocol, way: Way::Spdy(connection), share })
     }
 
-    /// Returns the name of the protocol; empty if the client named none.
+    /// Returns the name of the protocol; empty if the client requested none.
     pub fn protocol(&self) -> &'static str {
         self.protocol
     }
 
-    /// Whether clients open the streams, and say in headers what each is for.
+    /// Returns whether the client opens the streams, and identifies each in its headers.
     pub fn has_headers(&self) -> bool {
         matches!(self.way, Way::Spdy(_)) || self.protocol.starts_with(SPDY)
     }
 
-    /// Returns the answer that hands the connection over to a session.
+    /// Returns the upgrade response, and runs `session` on the upgraded connection.
     pub fn accept<F, Session>(self, session: F) -> Response
     where
         F: FnOnce(Streams) -> Session,
@@ -107,7 +108,7 @@ impl Upgrade {
                         Ok(connection) => {
                             told(tokio::join!(session, spdy::carry(TokioIo::new(connection), receiving, sent)).1);
                         }
-                        Err(error) => tracing::debug!(%error, "a client did not upgrade its connection"),
+                        Err(error) => tracing::debug!(%error, "connection upgrade failed"),
                     }
                 });
                 let mut response = Response::default();
@@ -126,11 +127,11 @@ impl Upgrade {
 
 fn told(ended: std::io::Result<()>) {
     if let Err(error) = ended {
-        tracing::debug!(%error, "a connection of several streams broke");
+        tracing::debug!(%error, "streaming connection failed");
     }
 }
 
-/// Accepts a WebSocket with the first of these protocols that the client names.
+/// Accepts a WebSocket with the first supported protocol that the client requests.
 async fn speaking(parts: &mut Parts, known: &[&'static str]) -> Result<(&'static str, WebSocketUpgrade), Error> {
     let upgrade = websocket(parts).await?;
     if upgrade.requested_protocols().next().is_none() {
@@ -141,14 +142,15 @@ async fn speaking(parts: &mut Parts, known: &[&'static str]) -> Result<(&'static
     Ok((protocol, upgrade.protocols([protocol])))
 }
 
-/// Accepts a WebSocket with bounds on its messages and buffers.
+/// Accepts a WebSocket with limits on its messages and buffers.
 pub async fn websocket(parts: &mut Parts) -> Result<WebSocketUpgrade, Error> {
     let upgrade = WebSocketUpgrade::from_request_parts(parts, &()).await;
     let upgrade = upgrade.map_err(|rejection| Error::bad_request(rejection.body_text()))?;
     Ok(upgrade.max_message_size(MOST_MESSAGE).max_frame_size(MOST_MESSAGE).read_buffer_size(PIECE).write_buffer_size(0))
 }
 
-/// Returns the first protocol that both sides know. Kubernetes: a client that names none speaks the oldest, which has no name.
+/// Returns the first requested protocol that is supported. Kubernetes: a client that requests none gets the oldest
+/// protocol, whose name is empty.
 fn agreed(wanted: &[&str], known: &[&'static str]) -> Result<&'static str, Error> {
     if wanted.is_empty() && known.contains(&"") {
         return Ok("");
@@ -162,14 +164,14 @@ fn not_spoken(known: &[&str]) -> Error {
     Error::bad_request(format!("requested protocol(s) are not supported; supports [{}]", known.join(" ")))
 }
 
-/// Carries the bytes of SPDY in the messages of a WebSocket, until the client or this server ends the connection.
+/// Tunnels SPDY bytes in WebSocket messages until either side closes the connection.
 async fn tunnel(socket: WebSocket, spdy: tokio::io::DuplexStream) {
     let (mut messages, mut incoming) = socket.split();
     let (mut reader, mut writer) = tokio::io::split(spdy);
     let mut receiving = pin!(async {
         while let Some(Ok(message)) = incoming.next().await {
             if let Some(bytes) = channels::content(message) {
-                // After the end of SPDY, more is dropped.
+                // Data that arrives after the SPDY connection has closed is dropped.
                 drop(writer.write_all(&bytes).await);
             }
         }

@@ -1,4 +1,4 @@
-//! The claims of a token, in the form that Kubernetes gives them.
+//! The JWT claims of a service account token, in Kubernetes' format.
 
 use jiff::Timestamp;
 use serde::{Deserialize, Serialize};
@@ -10,76 +10,76 @@ use crate::authorization::ACCOUNT;
 /// The claims of a token.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
-    /// Its audiences.
+    /// The audiences.
     pub aud: Vec<String>,
-    /// The second in which it expires.
+    /// The expiry time, in Unix seconds.
     pub exp: i64,
-    /// The second in which it was issued.
+    /// The issue time, in Unix seconds.
     pub iat: i64,
     /// The issuer.
     pub iss: String,
-    /// Its own id.
+    /// The token's unique ID.
     pub jti: String,
-    /// The account, and the object that it is bound to.
+    /// The service account and the bound object.
     #[serde(rename = "kubernetes.io")]
     pub kubernetes: Private,
-    /// The first second in which it is valid.
+    /// The start of validity, in Unix seconds.
     pub nbf: i64,
     /// The user name of the account.
     pub sub: String,
 }
 
-/// Kubernetes' own claims.
+/// The Kubernetes-specific claims.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Private {
     /// The namespace of the account.
     pub namespace: String,
     /// The account.
     pub serviceaccount: Reference,
-    /// The pod with which the token ends.
+    /// The pod that the token is bound to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pod: Option<Reference>,
-    /// The secret with which the token ends.
+    /// The Secret that the token is bound to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub secret: Option<Reference>,
-    /// The node with which the token ends.
+    /// The node that the token is bound to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub node: Option<Reference>,
 }
 
-/// An object, told from others of its name by its uid.
+/// A reference to an object by name and UID.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reference {
-    /// Its name.
+    /// The object's name.
     pub name: String,
-    /// Its uid.
+    /// The object's UID.
     pub uid: String,
 }
 
 /// A service account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Account {
-    /// Its namespace.
+    /// The account's namespace.
     pub namespace: String,
-    /// Its name.
+    /// The account's name.
     pub name: String,
-    /// Its uid.
+    /// The account's UID.
     pub uid: String,
 }
 
-/// The object with which a token ends.
+/// The object that a token is bound to. Deleting the object invalidates the token.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Bound {
-    /// A pod of the account.
+    /// A pod that runs as the account.
     Pod(Reference),
-    /// A secret in its namespace.
+    /// A Secret in the account's namespace.
     Secret(Reference),
     /// A node.
     Node(Reference),
 }
 
 impl Claims {
-    /// The claims of an account's token that is issued now, for some seconds.
+    /// Creates the claims of a token that is issued at `now` and valid for `seconds`.
     #[must_use]
     pub fn new(account: &Account, bound: Option<Bound>, audiences: Vec<String>, now: Timestamp, seconds: i64) -> Self {
         let now = now.as_second();
@@ -105,14 +105,14 @@ impl Claims {
         }
     }
 
-    /// The account whose token it is.
+    /// Returns the token's service account.
     #[must_use]
     pub fn account(&self) -> Account {
         let Private { namespace, serviceaccount: Reference { name, uid }, .. } = self.kubernetes.clone();
         Account { namespace, name, uid }
     }
 
-    /// What Kubernetes tells of a token beside the user: its id, and the pod or the node that has it.
+    /// Returns the extra user attributes that Kubernetes reports for a token: its ID, and its bound pod or node.
     #[must_use]
     pub fn extra(&self) -> Vec<(String, String)> {
         let of = |kind: &str, reference: &Option<Reference>| {
@@ -124,7 +124,7 @@ impl Claims {
         all.map(|(name, value)| (format!("authentication.kubernetes.io/{name}"), value)).collect()
     }
 
-    /// The object with which the token ends.
+    /// Returns the object that the token is bound to.
     #[must_use]
     pub fn bound(&self) -> Option<Bound> {
         let of = &self.kubernetes;

@@ -1,4 +1,5 @@
-//! Tokens of service accounts: signed by the cluster's key, and checked by any member. The clock is an argument.
+//! Service account tokens: signed with the cluster's key, and verifiable by any member. The current time is an
+//! argument.
 
 mod claims;
 
@@ -10,24 +11,24 @@ use ring::signature::{ECDSA_P256_SHA256_FIXED_SIGNING, EcdsaKeyPair, KeyPair};
 
 pub use claims::{Account, Bound, Claims, Reference};
 
-/// The issuer of all tokens, and their audience unless a request names others (Kubernetes: its default).
+/// The issuer of all tokens, and their default audience (Kubernetes' default).
 pub const ISSUER: &str = "https://kubernetes.default.svc.cluster.local";
-/// How far the clocks of members may differ.
+/// The tolerated clock skew between members, in seconds.
 const LEEWAY: i64 = 10;
-/// Longer texts are no tokens.
+/// The maximum length of a token.
 const LONGEST: usize = 16 << 10;
 
-/// Signs and checks tokens.
+/// Signs and verifies tokens.
 pub struct Tokens {
     signing: EncodingKey,
     checking: DecodingKey,
 }
 
 impl Tokens {
-    /// Reads the key: PKCS #8 in DER, of the curve P-256.
+    /// Loads a P-256 key in PKCS #8 DER format.
     pub fn of_key(pkcs8: &[u8]) -> anyhow::Result<Self> {
         let pair = EcdsaKeyPair::from_pkcs8(&ECDSA_P256_SHA256_FIXED_SIGNING, pkcs8, &SystemRandom::new());
-        let pair = pair.map_err(anyhow::Error::msg).context("reading the key of service accounts' tokens")?;
+        let pair = pair.map_err(anyhow::Error::msg).context("reading the service account signing key")?;
         Ok(Self {
             signing: EncodingKey::from_ec_der(pkcs8),
             checking: DecodingKey::from_ec_der(pair.public_key().as_ref()),
@@ -39,7 +40,8 @@ impl Tokens {
         Ok(jsonwebtoken::encode(&Header::new(Algorithm::ES256), claims, &self.signing)?)
     }
 
-    /// Returns what a token claims, if it is signed by the cluster's key, valid now, and for one of these audiences.
+    /// Returns a token's claims if it is signed with the cluster's key, currently valid, and meant for one of
+    /// `audiences`.
     pub fn check(&self, token: &str, audiences: &[&str], now: Timestamp) -> Result<Claims, &'static str> {
         if token.len() > LONGEST {
             return Err("the token is too long");
@@ -50,7 +52,7 @@ impl Tokens {
         rules.set_issuer(&[ISSUER]);
         rules.set_required_spec_claims(&["exp", "iss", "sub"]);
         let decoded = jsonwebtoken::decode::<Claims>(token, &self.checking, &rules);
-        let claims = decoded.map_err(|_| "the token is not one of this cluster's")?.claims;
+        let claims = decoded.map_err(|_| "the token was not issued by this cluster")?.claims;
         let now = now.as_second();
         if claims.exp <= now.saturating_sub(LEEWAY) {
             return Err("the token has expired");
@@ -60,7 +62,7 @@ impl Tokens {
         }
         let is_for = |audience: &&str| claims.aud.iter().any(|of_token| of_token == audience);
         if !audiences.iter().any(is_for) {
-            return Err("the token is for others");
+            return Err("the token is for a different audience");
         }
         Ok(claims)
     }
@@ -92,7 +94,7 @@ mod tests {
         assert_eq!((read.sub.as_str(), read.account().uid.as_str()), ("system:serviceaccount:a:robot", "u"));
         assert_eq!(tokens.check(&token, &[ISSUER], at(1_611)), Err("the token has expired"));
         assert_eq!(tokens.check(&token, &[ISSUER], at(900)), Err("the token is not valid yet"));
-        assert_eq!(tokens.check(&token, &["vault"], at(1_500)), Err("the token is for others"));
+        assert_eq!(tokens.check(&token, &["vault"], at(1_500)), Err("the token is for a different audience"));
     }
 
     #[test]

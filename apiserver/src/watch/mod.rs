@@ -1,7 +1,7 @@
 //! Watches: all changes of a collection after a revision, in order, each exactly once.
 //!
-//! A watch has no queue of its own: it reads the shared history from its own position. If it falls behind what the
-//! history keeps, it ends with 410 Expired.
+//! A watch has no queue. It reads the shared history from its own position, and ends with 410 Expired if it falls
+//! behind the history.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -19,22 +19,21 @@ use crate::registry::{Freshness, Registry, Selection, WatchStart, definition_key
 use crate::request::Served;
 use crate::store::{Change, Entry, Limit, Revision};
 
-/// How much is read from the history, and sent, at a time. A client that reads slowly keeps no more than this in memory
-/// besides the history.
+/// The maximum batch read from the history and sent at once. It bounds the memory that a slow client holds.
 const BATCH: Limit = Limit { count: 256, bytes: 16 << 10 };
 /// Maximum number of open watches of a member.
 const WATCHES: i64 = 16_384;
 /// Interval of bookmarks, for clients that request them.
 const BOOKMARK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The change of an object, from the view of a watch.
+/// The type of a watch event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fate {
-    /// It is new, or matches now.
+    /// The object is new, or now matches the selectors.
     Added,
-    /// It has changed.
+    /// The object has changed.
     Modified,
-    /// It is gone, or no longer matches.
+    /// The object was deleted, or no longer matches the selectors.
     Deleted,
 }
 
@@ -43,7 +42,7 @@ pub enum Fate {
 pub enum Event {
     /// A changed object, as it is stored.
     Object {
-        /// The change of the object.
+        /// The type of the event.
         fate: Fate,
         /// Current value, or the last one if the object is gone.
         value: Bytes,
@@ -72,11 +71,11 @@ impl Event {
 pub struct Watcher {
     registry: Registry,
     selection: Selection,
-    /// The revision of the last change that this watch may have to show.
+    /// The revision of the last change that may be relevant to this watch.
     own: watch::Receiver<Revision>,
-    /// The revisions of the last changes after which every watch reports its position.
+    /// The revisions of the last namespace change and the last election. Every watch sends a bookmark after these.
     awaited: [watch::Receiver<Revision>; 2],
-    /// Changes when an idle watch has to catch up.
+    /// Notified when idle watches must catch up.
     pace: watch::Receiver<u64>,
     /// Becomes true when the member loses contact with the others.
     lost: watch::Receiver<bool>,
@@ -90,7 +89,7 @@ pub struct Watcher {
     /// When the watch ends.
     deadline: Instant,
     initial: VecDeque<Event>,
-    /// The version in which the client wants objects, if they have another form there.
+    /// The requested version, if objects must be converted to it.
     shown_as: Option<Served>,
 }
 
@@ -113,7 +112,7 @@ impl Watcher {
             return Err(Error::too_many_requests("too many watches are open, please try again later"));
         }
         let (view, lost) = (registry.member().view(), registry.contact_lost());
-        // The rules of a custom kind are in another collection.
+        // A custom kind must also see changes to its CRD, which is in another collection.
         let own = match &selection.served.version {
             Some(_) => view.watch_activity(),
             None => view.watch_collection(&selection.prefix),
@@ -188,7 +187,7 @@ impl Watcher {
         changes.map_err(|oldest| Error::expired(self.position, oldest))
     }
 
-    /// Shows objects in another version than the stored one.
+    /// Converts objects to `served` before they are returned.
     #[must_use]
     pub fn shown_as(mut self, served: Served) -> Self {
         self.shown_as = Some(served);
@@ -252,7 +251,7 @@ impl Watcher {
             let mut events = Vec::new();
             for change in &changes {
                 if self.replaces_rules(change) {
-                    // Kubernetes ends such a watch too. The client goes on by the new rules.
+                    // Kubernetes also ends the watch when the CRD changes. The client restarts it with the new schema.
                     self.deadline = Instant::now();
                     return Ok((!events.is_empty()).then_some(events));
                 }
@@ -277,10 +276,11 @@ impl Watcher {
         Ok(None)
     }
 
-    /// Whether nothing has changed that this watch shows. It then goes on to the current revision without a look at what has
-    /// changed elsewhere.
+    /// Returns whether nothing relevant to this watch has changed. If so, advances to the current revision without
+    /// reading the history.
     fn has_no_news(&mut self) -> bool {
-        // The revision comes first: every change up to it has been told by now. Changes made meanwhile are seen the next time.
+        // Read the revision first: every change up to it has already been notified. Later changes are seen on the next
+        // call.
         let current = self.registry.member().view().state().revision();
         let awaited = self.awaited.each_mut().map(|awaited| *awaited.borrow_and_update());
         let own = *self.own.borrow_and_update();
@@ -294,7 +294,7 @@ impl Watcher {
         true
     }
 
-    /// Whether a change replaces the definition whose rules the watched objects are read by.
+    /// Returns whether a change replaces the CRD of the watched kind.
     fn replaces_rules(&self, change: &Change) -> bool {
         let served = &self.selection.served;
         served
@@ -351,9 +351,9 @@ impl Watcher {
     }
 }
 
-/// Whether controllers wait until all their watches have passed the change. Every watch then sends its position
-/// immediately: a new leader decides nothing before it has seen all writes of its predecessors, and a namespace goes
-/// when nothing can be left in it.
+/// Returns whether controllers wait for all their watches to pass this change, in which case every watch sends a
+/// bookmark immediately. A new leader must see all writes of its predecessors before it acts, and a namespace can only
+/// be removed once it is known to be empty.
 fn is_awaited(change: &Change) -> bool {
     let is_election = || {
         change.key.starts_with(keys::FENCES)

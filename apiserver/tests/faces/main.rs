@@ -1,7 +1,7 @@
-//! Both interfaces of an apiserver, in one process: the same request gives the same object or the same error, every
-//! request gets a response, and the pages of a list are of one revision.
+//! Tests gRPC and REST against one in-process apiserver: the same request gives the same object or error, every request
+//! gets a response, and all pages of a list have the same revision.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "a test should panic on failure")]
 
 mod server;
 mod wire;
@@ -270,7 +270,7 @@ async fn a_list_in_pages_is_of_one_revision() {
     assert_eq!(names, expected);
     let exact = format!("{path}?resourceVersion={revision}&resourceVersionMatch=Exact");
     let (_, then) = server.http("GET", &exact, "", Body::empty()).await;
-    assert_eq!(then, whole, "the past can be read");
+    assert_eq!(then, whole, "an earlier revision can be read");
     assert!(server.registry.member().status().leader.is_some());
 }
 
@@ -330,7 +330,7 @@ async fn writes_in_one_call_have_an_outcome_each() {
         [Err("configmaps \"a\" already exists".to_owned())]
     );
 
-    // A process with two nodes writes for these, and for no other.
+    // A multi-node kubelet with two nodes may only write for those nodes.
     let node = |name: &str| {
         let (user, groups) = (format!("system:node:{name}"), vec!["system:nodes".to_owned()]);
         proto::Operation { impersonation: Some(proto::Impersonation { user, groups }), ..create("nodes", name) }

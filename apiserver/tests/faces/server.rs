@@ -23,7 +23,7 @@ use tempfile::TempDir;
 use tonic::transport::{Channel, Endpoint, Error};
 use tower::ServiceExt;
 
-/// A network without anyone else.
+/// A network with no other hosts.
 struct Nobody;
 
 impl Network for Nobody {
@@ -40,7 +40,7 @@ impl Network for Nobody {
     }
 }
 
-/// An apiserver that is a group of one.
+/// An apiserver whose Raft group has one member.
 pub struct Server {
     pub registry: Registry,
     rest: axum::Router,

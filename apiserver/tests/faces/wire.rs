@@ -1,4 +1,4 @@
-//! Kubernetes' own clients count on these answers, byte for byte.
+//! Tests of the exact responses that Kubernetes' own clients rely on.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::server::Server;
 
 const JSON: &str = "application/json";
 
-/// The path of each group and version, and of the checks, is one with a slash at its end too: generated clients add it.
+/// Generated clients add a trailing slash to paths, so it must be accepted.
 #[tokio::test]
 async fn a_slash_at_the_end_of_a_path_is_nothing() {
     let server = Server::start().await;
@@ -88,7 +88,7 @@ async fn a_plain_watch_says_where_its_initial_events_end() {
     }
 }
 
-/// An apiserver alone, as in tests of operators.
+/// Runs an apiserver without controllers, as operator tests do.
 #[tokio::test]
 async fn custom_kinds_need_no_controller() {
     let server = Server::start().await;
@@ -107,7 +107,7 @@ async fn custom_kinds_need_no_controller() {
     let limit = tokio::time::Instant::now() + Duration::from_secs(30);
     // Until the kind is established.
     while server.http("POST", boxes, JSON, held.to_string()).await.0 != 201 {
-        assert!(tokio::time::Instant::now() < limit, "it is not served");
+        assert!(tokio::time::Instant::now() < limit, "the custom kind was not established in time");
         tokio::task::yield_now().await;
     }
     let one = format!("{definitions}/boxes.example.com");
@@ -119,7 +119,7 @@ async fn custom_kinds_need_no_controller() {
         let reasons = left["status"]["conditions"].to_string();
         if is_held && reasons.contains("InstanceDeletionInProgress") {
             is_held = false;
-            // The object waits for somebody, and the definition for the object.
+            // The CRD waits for the object, so remove the object's finalizer.
             let (code, _) =
                 server.http("PATCH", &format!("{boxes}/a"), "application/merge-patch+json", free.clone()).await;
             assert_eq!(code, 200);

@@ -1,4 +1,4 @@
-//! The inputs that a run starts from, and their mutations.
+//! The seed inputs of a run, and their mutations.
 
 use std::fs;
 use std::path::Path;
@@ -6,11 +6,11 @@ use std::path::Path;
 use anyhow::{Context, ensure};
 use fastrand::Rng;
 
-/// Largest input.
+/// The maximum size of an input.
 const MAX_BYTES: usize = 16 << 10;
-/// Largest number of mutations of one input.
+/// The maximum number of mutations of one input.
 const MAX_MUTATIONS: usize = 8;
-/// Values at the edges of what numbers hold.
+/// Boundary values of numeric types.
 const NUMBERS: [&str; 8] = [
     "0",
     "-1",
@@ -22,8 +22,8 @@ const NUMBERS: [&str; 8] = [
     "1e999",
 ];
 
-/// Reads the corpus of a decoder: the lines of `inputs.txt` with its name, a tab and bytes that are escaped as in Rust, and the
-/// files in the folder `NAME`, in which `cargo fuzz` puts what it finds.
+/// Reads the corpus of a decoder from two sources: the lines of `inputs.txt` that consist of its name, a tab and
+/// Rust-escaped bytes; and the files in the directory `NAME`, where `cargo fuzz` stores its findings.
 pub fn read(folder: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
     let file = folder.join("inputs.txt");
     let text = if file.exists() { fs::read_to_string(&file)? } else { String::new() };
@@ -43,7 +43,7 @@ pub fn read(folder: &Path, name: &str) -> anyhow::Result<Vec<Vec<u8>>> {
     Ok(inputs)
 }
 
-/// Writes inputs as files into the folder where `cargo fuzz` looks for them.
+/// Writes inputs as files into the directory where `cargo fuzz` expects them.
 pub fn spread(folder: &Path, name: &str, inputs: &[Vec<u8>]) -> anyhow::Result<()> {
     let folder = folder.join(name);
     fs::create_dir_all(&folder)?;
@@ -104,7 +104,7 @@ fn mutate(bytes: &mut Vec<u8>, other: &[u8], random: &mut Rng) {
         2 => bytes.insert(at, random.u8(..)),
         3 => drop(bytes.drain(at..end)),
         4 => bytes.truncate(at),
-        // A part of itself, or of another input, such as a field with its value.
+        // Splice in a part of this input or of another one, such as a field with its value.
         5 => {
             let part = bytes.get(at..end).unwrap_or_default().repeat(random.usize(1..=32));
             drop(bytes.splice(at..at, part));
@@ -124,7 +124,7 @@ fn part_of(other: &[u8], random: &mut Rng) -> Vec<u8> {
     other.get(start..end).unwrap_or_default().to_vec()
 }
 
-/// Returns the range of the first digits at or after a place; empty if there are none.
+/// Returns the range of the first run of digits at or after `at`; empty if there is none.
 fn digits(bytes: &[u8], at: usize) -> std::ops::Range<usize> {
     let rest = bytes.get(at..).unwrap_or_default();
     let Some(start) = rest.iter().position(u8::is_ascii_digit) else { return at..at };

@@ -1,4 +1,4 @@
-//! Decodes the schemas of custom kinds and their rules in CEL.
+//! Fuzz targets for CRD schemas and their CEL validation rules.
 
 use std::sync::LazyLock;
 
@@ -11,7 +11,7 @@ use squall_api::structural::{
 
 use crate::split;
 
-/// A value with something of every type that rules know.
+/// A value with a field of every type that CEL rules support.
 static VALUE: LazyLock<Value> = LazyLock::new(|| {
     json!({"spec": {"a": 1, "b": 2, "s": "abc", "t": "äöü", "u": 1.5, "on": true, "list": ["x", "y"], "ints": [3, 1, 2],
         "map": {"k": "v", "l": "w"}, "objects": [{"k": "one", "v": 1}, {"k": "two", "v": 2}], "set": ["p", "q"],
@@ -33,7 +33,7 @@ static SCHEMA: LazyLock<Value> = LazyLock::new(|| {
         "span": {"type": "string", "format": "duration"}, "bytes": {"type": "string", "format": "byte"}})
 });
 
-/// Compiles a schema that was accepted. Such a one always can be.
+/// Validates and compiles a schema. Asserts that every valid schema compiles.
 fn accepted(props: &JsonSchemaProps) -> Option<Schema> {
     let mut errors = Errors::default();
     validate(props, &Path::new("schema"), &mut errors);
@@ -45,7 +45,7 @@ fn accepted(props: &JsonSchemaProps) -> Option<Schema> {
     compiled.ok()
 }
 
-/// Takes a text for a rule, and evaluates it if Kubernetes would.
+/// Uses the input as a CEL rule, and evaluates it if the schema is valid.
 pub fn expressions(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let spec = json!({"type": "object", "properties": &*SCHEMA, "x-kubernetes-validations": [{"rule": text}]});
@@ -56,7 +56,7 @@ pub fn expressions(bytes: &[u8]) {
     }
 }
 
-/// Reads a schema, and a value after a line of three dashes. A value that was filled in stays as it is the next time.
+/// Reads a schema, then a value after a `---` line. Asserts that pruning and defaulting are idempotent.
 pub fn schemas(bytes: &[u8]) {
     let mut parts = split(bytes).into_iter();
     let Some(Ok(props)) = parts.next().map(serde_json::from_slice) else { return };

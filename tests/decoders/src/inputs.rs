@@ -1,4 +1,4 @@
-//! The inputs from outside: requests of clients and of other members, short texts in them, and files.
+//! Fuzz targets for requests from clients and other members, short strings within them, and files.
 
 use std::path::Path;
 
@@ -19,7 +19,7 @@ use squall_lab::scenario::Scenario;
 
 use crate::split;
 
-/// Reads the messages that are no stored objects, in the encoding that the first byte chooses.
+/// Decodes the messages that are not stored objects. The first byte selects the encoding.
 pub fn messages(bytes: &[u8]) {
     let Some((first, rest)) = bytes.split_first() else { return };
     let bytes = Bytes::copy_from_slice(rest);
@@ -35,34 +35,34 @@ pub fn messages(bytes: &[u8]) {
     drop(body.message::<SelfSubjectAccessReview>("authorization.v1.SelfSubjectAccessReview"));
 }
 
-/// Reads the answer of a service that converts objects.
+/// Decodes a conversion webhook's response.
 pub fn conversions(bytes: &[u8]) {
     drop(conversion::decoders::answer(bytes));
 }
 
-/// Reads a URL: its path, its parameters, its page.
+/// Parses a URL: its path, parameters and continue token.
 pub fn urls(bytes: &[u8]) {
     drop(rest::decoders::url(bytes));
 }
 
-/// Reads headers: accepted types, user agent, impersonation.
+/// Parses headers: accepted types, user agent and impersonation.
 pub fn headers(bytes: &[u8]) {
     drop(rest::decoders::headers(bytes));
 }
 
-/// Reads a connection that carries the streams of a command or of ports.
+/// Decodes the SPDY connection of an exec or port-forward request.
 pub fn spdy(bytes: &[u8]) {
     drop(rest::decoders::spdy(bytes));
 }
 
-/// Reads messages of other members, and applies those that pass the checks.
+/// Decodes Raft messages, and applies those that pass validation.
 pub fn raft(bytes: &[u8]) {
     drop(decoders::append(bytes));
     drop(decoders::proposal(bytes));
     drop(decoders::message(bytes));
 }
 
-/// Parses selectors. A selector prints as one with the same meaning.
+/// Parses selectors. Asserts that a printed selector parses to an equivalent one.
 pub fn selectors(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     drop(FieldSelector::parse(text));
@@ -76,8 +76,7 @@ pub fn selectors(bytes: &[u8]) {
     }
 }
 
-/// Parses quantities and durations. A quantity prints as one of the same value, and a duration
-/// as one of the same milliseconds.
+/// Parses quantities and durations. Asserts that printing preserves a quantity's value and a duration's milliseconds.
 pub fn quantities(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     if let Ok(parsed) = duration::parse(text) {
@@ -95,13 +94,13 @@ pub fn quantities(bytes: &[u8]) {
     }
 }
 
-/// Reads a log: the bytes as a segment, and the bytes as the bodies of whole frames, whose checksums are right.
+/// Reads the input as a log segment, and again as the bodies of frames with valid checksums.
 pub fn log(bytes: &[u8]) {
     drop(decoders::log(bytes));
     drop(decoders::log(&decoders::segment(split(bytes))));
 }
 
-/// Reads a snapshot: the bytes as a file, and the bytes as the items of whole blocks, whose checksums are right.
+/// Reads the input as a snapshot file, and again as the items of blocks with valid checksums.
 pub fn snapshot(bytes: &[u8]) {
     drop(decoders::snapshot(bytes));
     let file = decoders::snapshot_of(split(bytes));

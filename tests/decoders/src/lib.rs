@@ -1,6 +1,6 @@
-//! The decoders that face outside. Each is a function of bytes that may panic only where an assertion of its own does not
-//! hold. `cargo fuzz` feeds them through `tests/fuzz`, and `main.rs` for some time of a processor in
-//! `./check`.
+//! Fuzz targets for every decoder of untrusted input. Each is a function of bytes that may only panic if one of its own
+//! assertions fails. `cargo fuzz` runs them through `tests/fuzz`, and `./check` runs them for a fixed CPU time through
+//! `main.rs`.
 
 mod definitions;
 mod inputs;
@@ -9,16 +9,16 @@ mod patches;
 
 pub use patches::stored;
 
-/// A function of bytes from outside.
+/// A fuzz target.
 #[derive(Clone, Copy)]
 pub struct Decoder {
-    /// Its name, and that of the folder with its corpus.
+    /// The name of the target and of its corpus directory.
     pub name: &'static str,
-    /// Feeds it. Panics if the bytes break something.
+    /// Runs the target on an input. Panics if the input exposes a bug.
     pub feed: fn(&[u8]),
 }
 
-/// Every decoder.
+/// All fuzz targets.
 pub const ALL: &[Decoder] = &[
     Decoder { name: "json", feed: objects::json },
     Decoder { name: "yaml", feed: objects::yaml },
@@ -42,7 +42,7 @@ pub const ALL: &[Decoder] = &[
     Decoder { name: "scenario", feed: inputs::scenario },
 ];
 
-/// Feeds the decoder of this name. Panics if there is none.
+/// Runs the decoder with this name on an input. Panics if there is no such decoder.
 pub fn feed(name: &str, bytes: &[u8]) {
     let decoder = ALL.iter().find(|decoder| decoder.name == name);
     assert!(decoder.is_some(), "there is no decoder {name:?}");

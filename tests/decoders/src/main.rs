@@ -1,5 +1,5 @@
-//! Feeds the decoders for a while: first their corpora, then mutations of them. It needs no instrumentation, so it runs on
-//! the stable compiler; `cargo fuzz` finds more.
+//! A simple fuzzer that runs each decoder on its corpus and then on mutations of it. It needs no instrumentation, so it
+//! works on stable Rust; `cargo fuzz` finds more.
 
 use std::num::NonZero;
 use std::path::PathBuf;
@@ -16,42 +16,42 @@ use crate::run::Length;
 mod corpus;
 mod run;
 
-/// Feed the decoders with hostile bytes
+/// Fuzz the decoders with mutated inputs
 #[derive(Debug, Parser)]
 #[command(after_help = "Examples:
-  # Feed every decoder for a minute of a processor
+  # Fuzz every decoder for one minute of CPU time
   cargo run -p squall-decoders
 
-  # Feed one decoder for ten minutes, with other mutations
+  # Fuzz one decoder for ten minutes, with a different seed
   cargo run -p squall-decoders -- json --seconds 600 --seed 2
 
-  # Feed a decoder with one input, such as one that a run has found
+  # Run a decoder on one input, such as a failure from an earlier run
   cargo run -p squall-decoders -- json --input target/hostile/json")]
 struct Args {
-    /// Decoders to feed [default: all]
+    /// Decoders to fuzz [default: all]
     names: Vec<String>,
-    /// Seconds of a processor for the mutations of each decoder's inputs
+    /// CPU time to spend on each decoder, in seconds
     #[arg(long, default_value_t = 60)]
     seconds: u64,
-    /// The same in minutes
+    /// CPU time to spend on each decoder, in minutes
     #[arg(long, conflicts_with = "seconds")]
     minutes: Option<u64>,
-    /// Feed each decoder this many mutations instead
+    /// Run each decoder on this many mutations instead of for a fixed time
     #[arg(long, conflicts_with_all = ["seconds", "minutes"])]
     executions: Option<u64>,
     /// Seed of the mutations
     #[arg(long, default_value_t = 1)]
     seed: u64,
-    /// Folder with a corpus for each decoder
+    /// Directory that contains the corpus of each decoder
     #[arg(long, default_value = "tests/fuzz/corpus")]
     corpus: PathBuf,
-    /// Only write each corpus into the folder where `cargo fuzz` looks for it
+    /// Export each corpus to the directory that `cargo fuzz` uses, and exit
     #[arg(long)]
     spread: bool,
-    /// Folder for the inputs that break a decoder
+    /// Directory to write failing inputs to
     #[arg(long, default_value = "target/hostile")]
     found: PathBuf,
-    /// Feed this file only
+    /// Run only the input in this file
     #[arg(long)]
     input: Option<PathBuf>,
 }
@@ -75,7 +75,7 @@ fn main() -> anyhow::Result<ExitCode> {
     Ok(if held { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// Feeds the decoders, as many at a time as the machine has processors. Returns whether all of them held.
+/// Fuzzes the decoders in parallel, one per CPU. Returns whether all of them passed.
 fn fed_side_by_side(args: &Args, chosen: &[&Decoder]) -> anyhow::Result<bool> {
     let (next, held) = (AtomicUsize::new(0), AtomicBool::new(true));
     let work = || -> anyhow::Result<()> {

@@ -1,4 +1,4 @@
-//! Objects in each encoding, and what the control plane does with one that it has decoded.
+//! Fuzz targets for objects in each encoding, and for the operations on a decoded object.
 
 use jiff::Timestamp;
 use serde_json::Value;
@@ -11,11 +11,11 @@ use squall_apiserver::admission::{self, Birth, DeleteOptions, Deletion};
 /// Decodes JSON as an object of the kind that it names.
 pub fn json(bytes: &[u8]) {
     let Ok((json, duplicates)) = duplicates::from_slice(bytes) else { return };
-    assert_eq!(serde_json::from_slice::<Value>(bytes).ok().as_ref(), Some(&json), "serde_json reads it otherwise");
+    assert_eq!(serde_json::from_slice::<Value>(bytes).ok().as_ref(), Some(&json), "serde_json parses a different value");
     decoded(json, &duplicates);
 }
 
-/// Parses YAML, which must read back as it prints, and decodes each document.
+/// Parses YAML, asserts that it round-trips, and decodes each document.
 pub fn yaml(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     let Ok(documents) = manifest::documents(text) else { return };
@@ -26,7 +26,7 @@ pub fn yaml(bytes: &[u8]) {
     }
 }
 
-/// Decodes bytes as an object of the kind that the first byte chooses.
+/// Decodes protobuf as an object. The first byte selects the kind.
 pub fn protobuf(bytes: &[u8]) {
     let Some((first, bytes)) = bytes.split_first() else { return };
     let kind = Kind::ALL[usize::from(*first) % Kind::ALL.len()];
@@ -39,25 +39,25 @@ pub fn protobuf(bytes: &[u8]) {
 fn decoded(json: Value, duplicates: &[String]) {
     let word = |field: &str| json.get(field).and_then(Value::as_str).unwrap_or_default();
     let kind = Kind::of_manifest(word("apiVersion"), word("kind")).unwrap_or(Kind::Pod);
-    if let Ok(decoded) = from_json_with(kind, json, duplicates, FieldValidation::Warn) {
-        survives(&decoded.object);
-        used(&decoded.object);
+    if let Ok(parsed) = from_json_with(kind, json, duplicates, FieldValidation::Warn) {
+        survives(&parsed.object);
+        used(&parsed.object);
     }
 }
 
-/// Checks that an object that was read from JSON reads back from storage and from its own JSON.
+/// Asserts that an object decoded from JSON round-trips through storage and through JSON.
 pub fn survives(object: &Object) {
     survives_storage(object);
     let json = Object::from_json(object.kind(), object.to_json());
-    assert_eq!(json.ok().as_ref(), Some(object), "its JSON reads back as something else");
+    assert_eq!(json.ok().as_ref(), Some(object), "the object does not round-trip through JSON");
 }
 
 fn survives_storage(object: &Object) {
     let stored = Object::decode(object.kind(), &object.encode());
-    assert_eq!(stored.ok().as_ref(), Some(object), "it is stored as something else");
+    assert_eq!(stored.ok().as_ref(), Some(object), "the object does not round-trip through storage");
 }
 
-/// Does with an object what servers and clients do: show it, create it, update it and delete it.
+/// Runs an object through printing, create, update and delete.
 fn used(object: &Object) {
     let now = Timestamp::UNIX_EPOCH;
     drop(object.row(now));

@@ -1,4 +1,4 @@
-//! The four kinds of patches, applied to a stored object.
+//! Fuzz targets for the four patch types, applied to a stored object.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -12,15 +12,15 @@ use squall_apiserver::admission::{self, Birth};
 use crate::objects::survives;
 use crate::split;
 
-/// No patch makes an object longer than this many times its own length and the patch's.
+/// A patched object may be at most this many times the combined size of the original and the patch.
 const GROWTH: usize = 64;
 
-/// Applies a list of operations.
+/// Applies a JSON patch.
 pub fn json(bytes: &[u8]) {
     patched(PatchType::Json, bytes);
 }
 
-/// Applies a merge patch. The second time, it changes nothing.
+/// Applies a merge patch, and asserts that it is idempotent.
 pub fn merge(bytes: &[u8]) {
     let Some((patch, once)) = patched(PatchType::Merge, bytes) else { return };
     let twice = admission::patch(&once, &patch, FieldValidation::Ignore).map(|twice| twice.object);
@@ -32,7 +32,7 @@ pub fn strategic(bytes: &[u8]) {
     patched(PatchType::Strategic, bytes);
 }
 
-/// Applies configurations of two managers in turn. One that is admitted changes nothing when it is applied again.
+/// Applies configurations from two field managers in turn. Asserts that each admitted configuration is idempotent.
 pub fn apply(bytes: &[u8]) {
     let birth = Birth { uid: "u".to_owned(), now: Timestamp::UNIX_EPOCH, seed: 1, dry_run: false };
     let Ok(mut object) = admission::create(stored(), &birth) else { return };
@@ -70,9 +70,9 @@ fn patched(patch_type: PatchType, bytes: &[u8]) -> Option<(Patch, Object)> {
 /// Returns the object that patches are applied to.
 ///
 /// # Panics
-/// Never: it can be read.
+/// Never, because the manifest is valid.
 #[must_use]
-#[expect(clippy::unwrap_used, reason = "the manifest below is an object")]
+#[expect(clippy::unwrap_used, reason = "the manifest below is valid")]
 pub fn stored() -> Object {
     let json = json!({
         "metadata": {"name": "kubia", "namespace": "default", "finalizers": ["a", "b"], "labels": {"app": "kubia"}},

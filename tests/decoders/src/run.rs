@@ -1,4 +1,4 @@
-//! Feeds a decoder for a time of the processor or a number of inputs, or until one breaks it.
+//! Fuzzes one decoder for a CPU time or a number of inputs, or until an input makes it fail.
 
 use std::fs;
 use std::io::Write;
@@ -16,42 +16,42 @@ use squall_decoders::Decoder;
 
 use crate::corpus::mutated;
 
-/// No input of at most 16 KiB may take a decoder longer than this. A square in its length would.
+/// The CPU time limit for one input of at most 16 KiB. It catches quadratic behavior.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// An input that takes longer than this, on however busy a machine, never ends.
+/// An input that runs longer than this counts as a hang, even on a busy machine.
 const ENDLESS: Duration = Duration::from_secs(300);
 
-/// The end of a run.
+/// The result of a run.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// Every input was read or refused.
+    /// Every input was decoded or rejected.
     Held,
-    /// An input broke the decoder. The run has reported it.
+    /// An input made the decoder fail. The run has already reported it.
     Broken,
 }
 
-/// How long to feed a decoder with mutations.
+/// How long to fuzz a decoder.
 #[derive(Clone, Copy, Debug)]
 pub enum Length {
-    /// Until the processor has worked on them for this time.
+    /// Until this much CPU time has been used.
     Time(Duration),
-    /// As many as this.
+    /// For this many mutations.
     Executions(u64),
 }
 
-/// How far a run is.
+/// The progress of a run.
 #[derive(Default)]
 struct Progress {
     executions: AtomicU64,
     input: Mutex<Vec<u8>>,
 }
 
-/// Returns the processor time of this thread: other work on the machine does not count.
+/// Returns the CPU time of this thread, which is unaffected by other load on the machine.
 fn processor_time() -> Duration {
     Duration::try_from(clock_gettime(ClockId::ThreadCPUTime)).unwrap_or_default()
 }
 
-/// Feeds a decoder with the inputs, and then with mutations of them.
+/// Runs a decoder on the inputs, and then on mutations of them.
 pub fn feed(
     decoder: Decoder,
     inputs: Vec<Vec<u8>>,
@@ -62,15 +62,15 @@ pub fn feed(
     let progress = Arc::new(Progress::default());
     let (done, result) = channel();
     let worker = progress.clone();
-    // A thread of its own has the stack of a server's thread, and can be left behind if it never ends.
+    // A separate thread has the same stack size as a server thread, and can be abandoned if it hangs.
     std::thread::spawn(move || done.send(breaking(decoder, &inputs, length, seed, &worker)));
     let mut before = 0;
     let broken = loop {
         match result.recv_timeout(ENDLESS) {
             Ok(broken) => break broken,
-            Err(RecvTimeoutError::Disconnected) => break Some("ended the thread"),
+            Err(RecvTimeoutError::Disconnected) => break Some("the thread exited"),
             Err(RecvTimeoutError::Timeout) if progress.executions.load(Ordering::Relaxed) == before => {
-                break Some("never ends");
+                break Some("hang");
             }
             Err(RecvTimeoutError::Timeout) => before = progress.executions.load(Ordering::Relaxed),
         }
@@ -86,13 +86,13 @@ fn report(name: &str, broken: Option<&str>, progress: &Progress, found: &Path) -
     };
     let input = progress.input.lock().unwrap_or_else(PoisonError::into_inner);
     let file = found.join(name);
-    fs::create_dir_all(found).and_then(|()| fs::write(&file, &*input)).context("keeping the input")?;
+    fs::create_dir_all(found).and_then(|()| fs::write(&file, &*input)).context("saving the failing input")?;
     writeln!(out, "{name:16} BROKEN ({how}) by {}: {:?}", file.display(), String::from_utf8_lossy(&input))?;
     writeln!(out, "repeat: cargo run -p squall-decoders -- {name} --input {}", file.display())?;
     Ok(Outcome::Broken)
 }
 
-/// Feeds a decoder. Returns how an input broke it, if one did; the input is in `progress`.
+/// Fuzzes a decoder. Returns the kind of failure, if any; the failing input is in `progress`.
 fn breaking(
     decoder: Decoder,
     inputs: &[Vec<u8>],
@@ -119,7 +119,7 @@ fn breaking(
     None
 }
 
-/// Executes a decoder. Returns how it broke, if it did. The panic hook has printed the reason of a panic.
+/// Runs a decoder on one input. Returns the kind of failure, if any. The panic hook prints the message of a panic.
 fn executed(decoder: Decoder, input: Vec<u8>, progress: &Progress) -> Option<&'static str> {
     progress.executions.fetch_add(1, Ordering::Relaxed);
     progress.input.lock().unwrap_or_else(PoisonError::into_inner).clone_from(&input);

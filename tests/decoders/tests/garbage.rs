@@ -82,7 +82,7 @@ fn document() -> impl Strategy<Value = Value> {
     })
 }
 
-/// Feeds every kind of patch.
+/// Runs the input as every type of patch.
 fn patches(bytes: &[u8]) {
     for name in ["json-patch", "merge-patch", "strategic-patch", "apply"] {
         feed(name, bytes);
@@ -154,7 +154,7 @@ proptest! {
         let object = read(Kind::Deployment, with, FieldValidation::Strict).unwrap().object;
         let without = applied(&object, &json!({}), &manager("me"), OnConflict::Refuse).unwrap();
         let containers = without["spec"]["template"]["spec"]["containers"].as_array().unwrap();
-        prop_assert_eq!(containers.len(), 2, "its own container is gone, those of others are there");
+        prop_assert_eq!(containers.len(), 2, "only the manager's own container is removed");
         prop_assert!(labels.keys().all(|key| without["metadata"]["labels"].get(key).is_none()));
     }
 }

@@ -23,7 +23,7 @@ use crate::network::{self, PORT, SimulatedNetwork};
 
 /// The number of members.
 const MEMBERS: usize = 3;
-/// The launcher's values.
+/// The same timing as the launcher uses.
 const HEARTBEAT: Duration = Duration::from_millis(100);
 const ELECTION: Duration = Duration::from_millis(250);
 /// Small limits, so that a short run reaches states that otherwise take hours: snapshots, and members that need them.
@@ -47,7 +47,7 @@ pub struct Machine {
     pub disk: SimulatedDisk,
     /// Stops the member. Each start needs a new token.
     pub stop: Rc<RefCell<CancellationToken>>,
-    /// The member has ended by itself.
+    /// Whether the member has exited by itself.
     pub ended: Arc<AtomicBool>,
 }
 
@@ -84,11 +84,11 @@ pub fn client(urls: &[String]) -> anyhow::Result<Client> {
     Ok(Client::connect(urls, Arc::new(|endpoint| network::channel(&endpoint)))?)
 }
 
-/// Runs one member. An error ends only this member; [`Machine::ended`] then makes the machine stop, so that its
-/// remaining tasks end as with a process.
+/// Runs one member. An error only stops this member. [`Machine::exited`] then crashes the machine, so that its
+/// remaining tasks end as they would with a process.
 async fn member(id: u64, machine: Machine, founders: BTreeMap<u64, String>) -> turmoil::Result {
     if let Err(error) = serve(id, &machine, founders).await {
-        tracing::info!(name = machine.name, "ended: {error:#}");
+        tracing::info!(name = machine.name, "exited: {error:#}");
     }
     machine.ended.store(true, Ordering::Relaxed);
     std::future::pending().await

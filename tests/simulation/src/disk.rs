@@ -1,5 +1,5 @@
-//! A simulated disk. Written data is visible to all readers; when power fails, only a part of the unsynced data is
-//! left, and that part may have holes.
+//! A simulated disk. Written data is visible to all readers. After a power loss, only part of the unsynced data
+//! remains, and that part may have holes.
 
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, Read, Write};
@@ -15,7 +15,7 @@ use crate::slow::slowly;
 const SECTOR: usize = 512;
 /// The latency of an operation, in microseconds.
 const LATENCY: std::ops::Range<u64> = 100..4_000;
-/// The factor of the latency while the disk is slow.
+/// The latency multiplier while the disk is slow.
 const SLOWNESS: u32 = 60;
 
 /// The disk of one machine. Clones share it.
@@ -27,16 +27,16 @@ struct File {
     content: Vec<u8>,
     /// The number of durable bytes.
     durable: usize,
-    /// The length up to which zeros follow the content.
+    /// The file's length including preallocated zeros.
     reserved: usize,
-    /// A note's bytes that a power loss may bring back.
+    /// The earlier contents of an in-place file, which a power loss may restore.
     earlier: Option<Vec<u8>>,
 }
 
-/// A change of a name that is not durable yet.
+/// A directory entry change that is not durable yet.
 struct NameChange {
     path: PathBuf,
-    /// The number of the file with this name now; `None` if it was removed.
+    /// The index of the file that now has this name; `None` if the name was removed.
     file: Option<usize>,
 }
 
@@ -45,10 +45,10 @@ struct State {
     files: Vec<File>,
     names: BTreeMap<PathBuf, usize>,
     durable_names: BTreeMap<PathBuf, usize>,
-    /// The name changes in their order.
+    /// The unsynced directory entry changes, in order.
     unsynced_names: Vec<NameChange>,
     fault: Option<DiskFault>,
-    /// Acknowledges a sync often without doing it.
+    /// Whether the disk often acknowledges a sync without performing it.
     lies: bool,
 }
 
@@ -99,15 +99,15 @@ impl SimulatedDisk {
     }
 
     /// Prepares a stopped machine for its next start.
-    pub fn end(&self, end: End) {
+    pub fn end(&self, kind: End) {
         let mut state = self.state();
         state.fault = None;
         for file in &mut state.files {
-            // Whoever opens the file next cannot tell them from its content.
+            // After a restart, preallocated zeros are indistinguishable from content.
             let len = file.content.len().max(std::mem::take(&mut file.reserved));
             file.content.resize(len, 0);
         }
-        if end == End::PowerLoss {
+        if kind == End::PowerLoss {
             state.lose_power();
         }
     }
@@ -116,7 +116,7 @@ impl SimulatedDisk {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Begins an operation; fails if the machine has stopped.
+    /// Starts an operation. Fails if the machine has stopped.
     fn operate(&self) -> io::Result<MutexGuard<'_, State>> {
         let mut state = self.state();
         match &mut state.fault {
@@ -154,7 +154,7 @@ impl State {
     }
 
     fn lose_power(&mut self) {
-        // A journal keeps the order of changes.
+        // The file system's journal preserves the order of changes, so a prefix survives.
         let kept = self.random.usize(..=self.unsynced_names.len());
         for change in self.unsynced_names.drain(..).take(kept) {
             set(&mut self.durable_names, &change.path, change.file);
@@ -162,13 +162,13 @@ impl State {
         self.names = self.durable_names.clone();
         for file in &mut self.files {
             if let Some(earlier) = file.earlier.take() {
-                // Bytes replaced in place. A cache that is lost had them, too.
+                // An in-place file may revert to its earlier contents. On a lying disk it always does.
                 if self.lies || self.random.bool() {
                     file.content = earlier;
                 }
                 continue;
             }
-            // A disk that lies has a cache that is lost completely.
+            // A lying disk loses all unsynced data.
             let len = if self.lies { file.durable } else { self.random.usize(file.durable..=file.content.len()) };
             file.content.truncate(len);
             let unsynced = &mut file.content[file.durable..];
@@ -189,7 +189,7 @@ fn set(names: &mut BTreeMap<PathBuf, usize>, path: &Path, file: Option<usize>) {
 
 impl Disk for SimulatedDisk {
     fn create_folder(&self, _: &Path) -> io::Result<()> {
-        // Names include their folder, and folders are durable at once.
+        // Paths include their directory, and directories are durable immediately.
         self.operate().map(drop)
     }
 

@@ -27,13 +27,13 @@ fn fill(bytes: &mut [u8]) {
 ///
 /// # Safety
 /// As for the replaced function: `buffer` points to `len` writable bytes.
-#[expect(unsafe_code, reason = "a symbol of C is replaced, and its argument is a pointer")]
+#[expect(unsafe_code, reason = "this overrides a C symbol that takes a raw pointer")]
 #[unsafe(no_mangle)]
 unsafe extern "C" fn getrandom(buffer: *mut u8, len: usize, _flags: u32) -> isize {
     if buffer.is_null() {
         return -1;
     }
-    // SAFETY: the caller says so.
+    // SAFETY: guaranteed by the caller, as documented above.
     fill(unsafe { std::slice::from_raw_parts_mut(buffer, len) });
     isize::try_from(len).unwrap_or(-1)
 }

@@ -82,7 +82,7 @@ pub struct Faults {
 }
 
 impl Faults {
-    /// Creates a schedule of this many faults of these kinds, which begins at this time.
+    /// Creates a schedule of `count` faults of the given kinds, starting at `start`.
     pub fn new(kinds: Vec<Fault>, count: u64, begin: Duration) -> Self {
         Self { kinds, left: count, next: begin, mends: Vec::new(), made: BTreeMap::new() }
     }
@@ -127,7 +127,7 @@ impl Faults {
         let place = fastrand::usize(..machines.len());
         let (machine, until) = (&machines[place], now + random(BROKEN));
         let others = (0..machines.len()).filter(|other| *other != place);
-        tracing::info!(?fault, name = machine.name, until = ?until, "a fault");
+        tracing::info!(?fault, name = machine.name, until = ?until, "injecting fault");
         match fault {
             Fault::Kill => machine.disk.set_fault(Some(DiskFault::Stopped(End::Kill))),
             Fault::KillMidway => machine.disk.set_fault(stops_soon(End::Kill)),
@@ -161,7 +161,7 @@ impl Faults {
 }
 
 fn make_good(mend: Mend, sim: &mut Sim<'_>, machines: &[Machine]) {
-    tracing::info!(?mend, "mended");
+    tracing::info!(?mend, "healed");
     match mend {
         Mend::Start(place) => {
             machines[place].stop.replace(CancellationToken::new());

@@ -1,9 +1,9 @@
-//! Simulates three apiservers on three machines: one seed determines their network, their disks, their clocks and all
-//! randomness, so that every failure can be repeated. The apiservers are those of the real program; the clients and
-//! their ledger are those of `ctl soak`.
+//! Simulates three apiservers on three machines. One seed determines their network, disks, clocks and all randomness,
+//! so every failure is reproducible. The apiservers run the production code; the clients and their ledger are the same
+//! as in `ctl soak`.
 //!
 //! `entropy` is the source of all randomness, `disk` and `network` simulate the machines, `cluster` starts the members,
-//! `faults` injects faults, `run` is one run, `many` runs many seeds.
+//! `faults` injects faults, `run` runs one seed, and `many` runs many seeds.
 
 mod cluster;
 mod disk;
@@ -39,15 +39,15 @@ const PATIENCE: Duration = Duration::from_secs(200);
     after_help = "Examples:\n  simulation --seed 17 --log info\n  simulation --seed 1000 --count 5000"
 )]
 struct Arguments {
-    /// Seed that determines everything
+    /// Seed for all randomness
     #[arg(long)]
     seed: u64,
 
-    /// Number of seeds, starting with this one, each in its own process
+    /// Number of consecutive seeds to run, each in its own process
     #[arg(long, default_value_t = 1)]
     count: u64,
 
-    /// Begin no further seed once the runs have taken so many seconds of processors
+    /// Start no further seeds once the runs have used this many seconds of CPU time
     #[arg(long)]
     seconds: Option<u64>,
 
@@ -55,7 +55,7 @@ struct Arguments {
     #[arg(long, default_value_t = 8)]
     faults: u64,
 
-    /// Only these kinds of faults
+    /// Inject only these kinds of faults
     #[arg(long, value_enum, value_delimiter = ',', default_values_t = Fault::ALL)]
     only: Vec<Fault>,
 
@@ -63,7 +63,7 @@ struct Arguments {
     #[arg(long, default_value_t = 4)]
     writers: usize,
 
-    /// Use disks that acknowledge a sync often without doing it, which loses acknowledged writes
+    /// Use disks that often acknowledge a sync without performing it, which loses acknowledged writes
     #[arg(long)]
     lying_disks: bool,
 
@@ -99,14 +99,14 @@ fn one(arguments: &Arguments) -> (String, u8) {
     }
 }
 
-/// Aborts the process if the run hangs. In an endless loop simulated time stands still, so no limit of the simulation
-/// applies. Keep the sender until the run has ended.
+/// Aborts the process if the run hangs. Simulated time stands still in an endless loop, so the simulation's own limit
+/// does not apply. Keep the returned sender until the run has finished.
 fn end_if_it_never_does(seed: u64) -> mpsc::Sender<()> {
     let (running, ended) = mpsc::channel();
     thread::spawn(move || {
         if ended.recv_timeout(PATIENCE) == Err(RecvTimeoutError::Timeout) {
             // There is no other place to report a failure.
-            drop(writeln!(stdout(), "seed {seed}: no end after {PATIENCE:?}"));
+            drop(writeln!(stdout(), "seed {seed}: did not finish within {PATIENCE:?}"));
             std::process::abort();
         }
     });

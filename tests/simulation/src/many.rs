@@ -1,5 +1,5 @@
 //! Runs many seeds, each in its own process, because libraries keep global state that must not affect the next run.
-//! Runs as many at a time as there are processors.
+//! Runs one process per CPU.
 
 use std::io::{Write, stderr};
 use std::ops::Range;
@@ -23,16 +23,17 @@ pub struct Sum {
     pub failed: Vec<String>,
 }
 
-/// Returns the time of processors that the runs so far have taken.
+/// Returns the CPU time that finished runs have used.
 fn spent() -> anyhow::Result<Duration> {
-    let text = std::fs::read_to_string("/proc/self/stat").context("reading the time that the runs have taken")?;
+    let text = std::fs::read_to_string("/proc/self/stat").context("reading the CPU time of the runs")?;
     let fields = text.rsplit(')').next().unwrap_or_default().split_whitespace();
-    // proc_pid_stat(5): the 16th and 17th field are the times of ended children; the third one is the first after the name.
+    // proc_pid_stat(5): fields 16 and 17 are the CPU times of reaped children. The first field after the name is field
+    // 3.
     let ticks: u64 = fields.skip(13).take(2).filter_map(|field| field.parse::<u64>().ok()).sum();
     Ok(Duration::from_millis(ticks * 1_000 / rustix::param::clock_ticks_per_second()))
 }
 
-/// Runs seeds with the other arguments of this process, and begins none after the runs have taken this time of processors.
+/// Runs seeds with the given `arguments`. Starts no new seed once the runs have used `time` of CPU time.
 pub fn run(seeds: Range<u64>, time: Duration, arguments: &[String]) -> anyhow::Result<Sum> {
     let (next, sum) = (AtomicU64::new(seeds.start), Mutex::new(Sum::default()));
     let workers = thread::available_parallelism().map_or(1, usize::from);
@@ -54,7 +55,7 @@ pub fn run(seeds: Range<u64>, time: Duration, arguments: &[String]) -> anyhow::R
 }
 
 fn one(seed: u64, arguments: &[String]) -> anyhow::Result<Output> {
-    let program = std::env::current_exe().context("finding this program")?;
+    let program = std::env::current_exe().context("finding the current executable")?;
     Command::new(program).args(["--seed", &seed.to_string()]).args(arguments).output().context("starting a run")
 }
 

@@ -20,10 +20,10 @@ use turmoil::net::{TcpListener, TcpStream};
 /// The port of every apiserver, each on its own machine.
 pub const PORT: u16 = 6443;
 
-/// The number of attempts to connect by any machine.
+/// The total number of connection attempts by all machines.
 static ATTEMPTS: AtomicU64 = AtomicU64::new(0);
 
-/// Returns the number of attempts to connect so far.
+/// Returns the number of connection attempts so far.
 pub fn attempts() -> u64 {
     ATTEMPTS.load(Ordering::Relaxed)
 }

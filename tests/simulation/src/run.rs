@@ -1,4 +1,4 @@
-//! One run: starts a cluster, runs clients during faults, and checks every answer.
+//! One run: starts a cluster, runs clients while faults are injected, and checks every response.
 
 use std::cell::RefCell;
 use std::fmt;
@@ -29,8 +29,8 @@ const TICK: Duration = Duration::from_millis(2);
 const EPOCH: Duration = Duration::from_secs(1_767_225_600);
 /// The limit of simulated time.
 const LONGEST: Duration = Duration::from_secs(300);
-/// The maximum number of attempts to connect per second, of all machines together; more are a storm. Of the first 200
-/// seeds, one makes 88, in a short run with many faults at once, and no other more than 80.
+/// The maximum number of connection attempts per second across all machines; more counts as a reconnect storm. Among
+/// the first 200 seeds, the highest rate is 88, in a short run with many concurrent faults, and the next is 80.
 const MOST_ATTEMPTS: u64 = 160;
 /// How long the clients continue after all faults are healed.
 const AFTERWARDS: Duration = Duration::from_millis(1_500);
@@ -62,7 +62,7 @@ pub struct Report {
     elapsed: Duration,
     /// The revision and the checksum of the members' common state.
     state: (u64, u64),
-    /// What was done with a custom kind that changes.
+    /// The operations performed on a CRD that changes during the run.
     kind: Used,
     /// The contradictions found; empty if everything held.
     pub violations: Vec<String>,
@@ -71,9 +71,9 @@ pub struct Report {
 /// The phase of the clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Phase {
-    /// They create the keys.
+    /// The clients create their keys.
     Preparing,
-    /// They send requests.
+    /// The clients send requests.
     Asking,
 }
 
@@ -93,7 +93,7 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     let ledger = Rc::new(RefCell::new(Ledger::new(plan.writers * KEYS_OF_A_WRITER)));
     let (phase, enough) = (Rc::new(RefCell::new(Phase::Preparing)), CancellationToken::new());
     let state = Rc::new(RefCell::new((0, 0)));
-    // In every other run, a custom kind comes, changes and goes.
+    // In every other run, a CRD is created, changed and deleted.
     let kind = Rc::new(RefCell::new(Used::default()));
     let changing = plan.seed.is_multiple_of(2).then(|| kind.clone());
     let asking = ask(urls, plan.writers, ledger.clone(), phase.clone(), enough.clone(), state.clone(), changing);
@@ -135,14 +135,14 @@ pub fn run(plan: Plan) -> anyhow::Result<Report> {
     })
 }
 
-/// Returns an error if unreachable members caused too many attempts to connect without a pause.
+/// Returns a violation if unreachable members caused a reconnect storm.
 fn storm(elapsed: Duration) -> Option<String> {
     let most = MOST_ATTEMPTS * (elapsed.as_secs() + 1);
     let attempts = network::attempts();
-    (attempts > most).then(|| format!("{attempts} attempts to connect in {elapsed:?}: more than {most} is a storm"))
+    (attempts > most).then(|| format!("{attempts} connection attempts in {elapsed:?}: more than {most} is a reconnect storm"))
 }
 
-/// Runs the clients from the beginning to the end.
+/// Runs the clients from setup to the final read-back.
 async fn ask(
     urls: Vec<String>,
     writers: usize,

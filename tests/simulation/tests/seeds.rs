@@ -1,10 +1,10 @@
-//! Tests the seeds of the day, as many as fit into a share of the processors' time. For thousands more:
-//! `cargo run -p squall-simulation -- --seed 1000 --count 5000`.
+//! Runs today's seeds, as many as fit in a CPU time budget. To run thousands more: `cargo run -p squall-simulation --
+//! --seed 1000 --count 5000`.
 //!
-//! `./check` knows these tests by the beginning of their names: they need a processor and no real time, so they run
-//! beside all others.
+//! `./check` selects these tests by their `simulated_` prefix. They need CPU but do not depend on real time, so they
+//! run alongside all other tests.
 
-#![expect(clippy::unwrap_used, reason = "a test ends where it fails")]
+#![expect(clippy::unwrap_used, reason = "a test should panic on failure")]
 
 use std::process::{Command, Output};
 
@@ -16,7 +16,7 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// The value of a variable that `./check` sets.
+/// Returns the value of an environment variable that `./check` sets.
 fn number(variable: &str, default: u64) -> u64 {
     std::env::var(variable).map_or(default, |value| value.parse().unwrap())
 }
@@ -38,7 +38,7 @@ fn simulated_members_do_what_the_seed_decides() {
     assert_ne!(text(&first.stdout), text(&simulate("--seed 8").stdout));
 }
 
-/// A simulation that cannot fail proves nothing.
+/// Checks that the simulation can detect lost writes.
 #[test]
 fn simulated_disks_that_lie_are_found_out() {
     let output = simulate("--seed 0 --count 20 --lying-disks");
