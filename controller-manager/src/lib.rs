@@ -1,6 +1,7 @@
-//! The controller-manager: all controllers in one process. Several replicas run, and the elected leader does the work.
+//! The controller-manager, which runs all controllers in one process. Several replicas can run; only the elected leader
+//! reconciles.
 
-// This crate reads numbers from outside. Tests may count on their own.
+// This crate handles untrusted numbers, so its arithmetic must not overflow. Tests are exempt.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod controllers;

@@ -1,10 +1,10 @@
-//! The controller-manager's process.
+//! The entry point of the `controller-manager` binary.
 
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// With glibc's allocator, a busy controller-manager spent a third of its time in it.
+/// With glibc's allocator, a busy controller-manager spends a third of its time allocating.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

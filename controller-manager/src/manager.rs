@@ -1,4 +1,4 @@
-//! Keeps the caches warm, takes part in leader election, and runs the controllers while it leads.
+//! Keeps the caches in sync, takes part in leader election, and runs the controllers while this replica is the leader.
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -48,18 +48,19 @@ async fn work(flags: ControllerManagerFlags, stopping: CancellationToken) -> any
     }
 }
 
-/// Returns how a leader rests: it renews its Lease with the nodes, so that an idle cluster writes all Leases at once. The Lease
-/// lasts three such periods, so a standby never takes over sooner than from a leader that works. `None` if the nodes are so
-/// slow that a takeover would wait for long.
+/// Returns the Lease timing for an idle leader, which renews together with the nodes so that an idle cluster writes all
+/// Leases at once. The Lease lasts three such periods, so a standby never takes over sooner than it would from a busy
+/// leader. Returns `None` if nodes renew so rarely that failover would be slow.
 fn rest(timing: &Timing, is_idle: watch::Receiver<bool>) -> Option<Rest> {
     let period = timing.node_renew;
     (period <= Duration::from_secs(1)).then(|| Rest { is_idle, period, duration: period.saturating_mul(3) })
 }
 
-/// Says whether nothing has changed for a time but Leases and nodes, whose heartbeats never end.
+/// Publishes whether the cluster is idle: for `idle_after`, nothing has changed except Leases and nodes, whose
+/// heartbeats never stop.
 async fn note_idleness(caches: &Caches, quiet: Duration, idle: watch::Sender<bool>) -> Infallible {
     loop {
-        // Anew each time: while there is much to do, the first change is enough.
+        // Resubscribe in each iteration, because only the first change matters in a busy cluster.
         let mut changes = caches.changes();
         let activity = async {
             while changes.recv().await.is_ok_and(|change| matches!(change.kind, CachedKind::Lease | CachedKind::Node)) {
@@ -74,7 +75,7 @@ async fn note_idleness(caches: &Caches, quiet: Duration, idle: watch::Sender<boo
     }
 }
 
-/// Serves one term of leadership after another, until asked to stop.
+/// Repeatedly acquires leadership and runs the controllers, until `stopping` is cancelled.
 async fn lead(
     mut elector: Elector,
     client: &Client,
@@ -94,7 +95,7 @@ async fn lead(
         };
         let fenced = client.fenced(elector.fence(&term)).persistent().writing_together();
         let controllers = async || {
-            // The caches may not show the previous leader's last writes yet: no decision without them.
+            // Wait until the caches contain the previous leader's last writes before reconciling.
             if !Mutant::StaleReads.is_on() {
                 caches.wait_for_all(term.revision).await;
             }
@@ -103,14 +104,15 @@ async fn lead(
         let stop = rule(&mut elector, &term, controllers, stopping).await;
         if stop {
             if let Err(error) = elector.resign(&term).await {
-                tracing::warn!(%error, "could not resign");
+                tracing::warn!(%error, "failed to release the leader Lease");
             }
             return;
         }
     }
 }
 
-/// Runs the controllers for one term: until the Lease is lost, or until asked to stop. Returns true if asked to stop.
+/// Runs the controllers for one leadership term, until the Lease is lost or `stopping` is cancelled. Returns `true` if
+/// cancelled.
 async fn rule<C>(
     elector: &mut Elector,
     term: &Term,

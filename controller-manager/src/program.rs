@@ -1,4 +1,4 @@
-//! The program `controller-manager`.
+//! The command line of the `controller-manager` binary.
 
 use std::process::ExitCode;
 
@@ -17,7 +17,7 @@ struct Arguments {
     process: ProcessFlags,
 }
 
-/// Does what the command line says.
+/// Parses the command line and runs the controller-manager.
 #[must_use]
 pub fn main() -> ExitCode {
     let arguments = Arguments::parse();

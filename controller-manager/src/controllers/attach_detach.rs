@@ -1,5 +1,8 @@
-//! Attaches volumes to the nodes of their pods, and detaches them after the pods: one with `ReadWriteOnce` is attached to
-//! one node at a time. Its driver does the work (`volume_attacher`).
+//! Attaches volumes to the nodes that run their pods, and detaches volumes that no pod needs. A `ReadWriteOnce` volume
+//! is attached to one node at a time.
+//!
+//! This controller only manages VolumeAttachments and node status. The driver (`volume_attacher`) performs the
+//! attachment.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
@@ -24,50 +27,51 @@ use super::volume_users::{Used, Users};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan, Untyped};
 
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
-/// Modes that allow a volume on several nodes.
+/// Access modes that allow a volume to be attached to several nodes.
 const SHARED: [&str; 2] = ["ReadWriteMany", "ReadOnlyMany"];
-/// How soon to look again after a volume was detached, as others may wait for it.
+/// Delay before reconciling again after a detach, because other nodes may be waiting for the volume.
 const SOON: Duration = Duration::from_millis(50);
 
 /// Attaches and detaches volumes.
 pub struct AttachDetachController {
-    /// How long a node that is down keeps a volume that it may still write to.
+    /// How long to wait before force-detaching a volume from a node that is down and may still write to it.
     patience: Duration,
     memory: Mutex<Memory>,
 }
 
 #[derive(Default)]
 struct Memory {
-    /// The volumes of pods and attachments by their uids: of one that is gone, nothing else is known.
+    /// Volume names by the UID of the pod or attachment that uses them. Needed after a deletion, when only the object's
+    /// metadata is known.
     volumes: HashMap<String, Vec<String>>,
-    /// By the name of the volume.
+    /// Wait state by volume name.
     waits: HashMap<String, Waits>,
     users: Users,
 }
 
-/// The waits of a volume.
+/// The pending detaches and blocked attaches of one volume.
 #[derive(Debug, Default)]
 struct Waits {
-    /// Since when nodes have had no use for it.
+    /// When each node stopped needing the volume, by node name.
     unused: BTreeMap<String, Instant>,
-    /// The nodes whose pods know that they wait for it.
+    /// The nodes whose pods have already received a Multi-Attach event.
     told: BTreeSet<String>,
 }
 
-/// A volume, and the nodes that have it or need it.
+/// A volume and the nodes that have it attached or need it.
 pub struct Observed {
     volume: String,
     driver: String,
-    /// The name that its driver gives it.
+    /// The driver's ID for the volume.
     handle: String,
     is_shared: bool,
     places: Vec<Place>,
 }
 
-/// A node that has a volume or needs it.
+/// A node that has the volume attached or needs it.
 struct Place {
     name: String,
-    /// `None` if it is gone.
+    /// `None` if the node has been deleted.
     node: Option<Arc<Node>>,
     attachment: Option<Arc<Untyped>>,
     /// The pods that need the volume.
@@ -75,13 +79,13 @@ struct Place {
 }
 
 impl AttachDetachController {
-    /// Creates a controller that waits for nothing yet.
+    /// Creates a controller with no pending waits.
     pub fn new(timing: Timing) -> Self {
-        // Kubernetes: 6 minutes.
+        // Kubernetes also waits 6 minutes.
         Self { patience: timing.seconds(360), memory: Mutex::default() }
     }
 
-    /// Returns the volumes of a pod or an attachment, and remembers them for when it is gone.
+    /// Records the volumes of a pod or attachment, so that they are known after its deletion, and returns them.
     fn remembered(&self, uid: &str, volumes: Vec<String>) -> Vec<String> {
         if !volumes.is_empty() {
             self.memory.lock().volumes.insert(uid.to_owned(), volumes.clone());
@@ -97,7 +101,7 @@ impl Memory {
         self.users.add(Used::Volume(volume), &attachment.meta().name);
     }
 
-    /// Returns the volumes with an attachment to a node, which has changed.
+    /// Indexes a changed node and returns the volumes that have an attachment to it.
     fn on_node(&mut self, caches: &Caches, name: &str) -> Vec<String> {
         if let Some(node) = caches.nodes.get("", name) {
             self.users.add_node(&node);
@@ -232,7 +236,7 @@ fn volumes_of(pod: &Pod, caches: &Caches) -> Vec<String> {
     volumes.filter(is_attached).collect()
 }
 
-/// Whether a pod is done with its volumes (Kubernetes: `IsPodTerminated`).
+/// Returns whether a pod no longer needs its volumes (Kubernetes: `IsPodTerminated`).
 fn has_ended(pod: &Pod) -> bool {
     let runs = pod.status.container_statuses.iter().any(|status| status.state.running.is_some());
     is_pod_terminal(pod) || (pod.metadata.deletion_timestamp.is_some() && !runs)
@@ -240,14 +244,14 @@ fn has_ended(pod: &Pod) -> bool {
 
 fn observe(caches: &Caches, users: &mut Users, name: &str) -> Option<Observed> {
     let attached = users.of(&Used::Volume(name.to_owned()), |attachment| {
-        // Kubernetes: those that somebody else has asked for are left alone.
+        // As in Kubernetes, ignore attachments that this controller did not create.
         let is_own = |one: &Arc<Untyped>| {
             volume_of(one) == name && one.meta().name == attachment_name(name, text(one, "spec.nodeName"))
         };
         find(caches, attachments(), "", attachment).filter(is_own)
     });
     let volume = find(caches, Volume::kind(), "", name);
-    // A volume can go before it is detached. Its attachment knows it too.
+    // A volume can be deleted before it is detached. The attachment also records the driver and the handle.
     let (driver, handle) = match (&volume, attached.first()) {
         (Some(volume), _) => (text(volume, "spec.csi.driver"), text(volume, "spec.csi.volumeHandle")),
         (None, Some(one)) => (text(one, "spec.attacher"), text(one, "status.attachmentMetadata.volumeHandle")),
@@ -278,7 +282,7 @@ fn observe(caches: &Caches, users: &mut Users, name: &str) -> Option<Observed> {
     Some(Observed { volume: name.to_owned(), driver: driver.to_owned(), handle: handle.to_owned(), is_shared, places })
 }
 
-/// Returns the pods on nodes that use a volume.
+/// Returns the scheduled, unterminated pods that use a volume.
 fn pods_of(caches: &Caches, users: &mut Users, volume: &Untyped) -> Vec<Arc<Pod>> {
     let (namespace, claim) = (text(volume, "spec.claimRef.namespace"), text(volume, "spec.claimRef.name"));
     if claimed(caches, namespace, claim).as_deref() != Some(volume.meta().name.as_str()) {
@@ -294,7 +298,8 @@ fn lists(node: &Node, volume: &str) -> bool {
     node.status.volumes_attached.iter().any(|attached| attached.name == volume)
 }
 
-/// Detaches what no pod needs, and attaches what pods need and nobody else has.
+/// Detaches the volume from nodes that no longer need it, and attaches it to nodes that do, unless another node holds
+/// it exclusively.
 fn plan(observed: &Observed, waits: &mut Waits, now: Instant, patience: Duration) -> Plan {
     let known_as = name_of(&observed.driver, &observed.handle);
     let (used, unused): (Vec<&Place>, Vec<&Place>) = observed.places.iter().partition(|place| !place.pods.is_empty());
@@ -327,7 +332,7 @@ fn plan(observed: &Observed, waits: &mut Waits, now: Instant, patience: Duration
     plan
 }
 
-/// Says why a pod has to wait for its volume, in Kubernetes' words.
+/// Returns the Multi-Attach event that explains why a pod must wait for its volume. The text matches Kubernetes.
 fn refusal(observed: &Observed, pod: &Pod, holder: Option<&Place>) -> Action {
     let users = holder.map(|place| place.pods.as_slice()).unwrap_or_default();
     let names: Vec<&str> = users.iter().map(|pod| pod.metadata.name.as_str()).collect();
@@ -346,9 +351,10 @@ impl Place {
         self.attachment.is_some() || self.node.as_ref().is_some_and(|node| lists(node, volume))
     }
 
-    /// Returns how long a volume without pods has to stay, if the time alone decides. `patience` is what is left of it.
+    /// Returns how long to wait before detaching an unused volume, or `None` if the kubelet must unmount it first.
+    /// `timeout` is the remaining force-detach timeout.
     fn remaining(&self, volume: &str, patience: Duration) -> Option<Duration> {
-        // Nobody can tell whether a node that is gone has ended its containers.
+        // The containers of a deleted node may still be running.
         let Some(node) = &self.node else { return Some(patience) };
         let is_mounted = node.status.volumes_in_use.iter().any(|used| used == volume);
         if !is_mounted || node.spec.taints.iter().any(|taint| taint.key == OUT_OF_SERVICE) {
@@ -358,7 +364,8 @@ impl Place {
         (!is_ready).then_some(patience)
     }
 
-    /// Takes the volume off the node's list first. That fails if the node has begun to use it meanwhile.
+    /// Removes the volume from the node's status, then deletes the attachment. The status update conflicts if the node
+    /// has started to use the volume in the meantime.
     fn detach(&self, volume: &str) -> Action {
         let mut steps = Vec::new();
         if let Some(node) = self.node.as_ref().filter(|node| lists(node, volume)) {
@@ -376,7 +383,7 @@ impl Place {
         Action::InOrder(steps)
     }
 
-    /// Has the volume attached, and then lists it for the kubelet.
+    /// Creates the attachment or, once it is attached, adds the volume to the node's status for the kubelet.
     fn attach(&self, observed: &Observed, known_as: &str) -> Option<Action> {
         let (volume, node) = (&observed.volume, self.node.as_ref()?);
         let Some(attachment) = &self.attachment else {
@@ -411,7 +418,7 @@ mod tests {
 
     const PATIENCE: Duration = Duration::from_secs(360);
 
-    /// A node that has the volume or not, and what it says about itself.
+    /// Builds a node with the given attachment, mount and readiness state.
     fn place(name: &str, is_attached: bool, is_mounted: bool, ready: &str, pods: &[&str]) -> Place {
         let known_as = "kubernetes.io/csi/d^h";
         let all = |is: bool, value: Value| if is { vec![value] } else { Vec::new() };
@@ -439,7 +446,7 @@ mod tests {
         Observed { volume, driver, handle, is_shared, places }
     }
 
-    /// Returns the steps of a plan, each with its node.
+    /// Describes each step of a plan, with the node that it affects.
     fn steps(plan: &Plan) -> Vec<String> {
         fn step(action: &Action) -> Vec<String> {
             match action {
@@ -498,11 +505,11 @@ mod tests {
         assert_eq!((steps(&first), first.wake_after), (vec![], Some(PATIENCE)));
         let later = plan(&down(), &mut waits, start + PATIENCE, PATIENCE);
         assert_eq!(steps(&later), ["unlist a", "delete a"]);
-        // It is back: only its kubelet can tell that it is done.
+        // The node is ready again, so only its kubelet can release the volume.
         let back = observed(false, vec![place("a", true, true, "True", &[])]);
         let later = plan(&back, &mut waits, start + PATIENCE, PATIENCE);
         assert_eq!((steps(&later), later.wake_after), (vec![], None));
-        // Somebody says that it will not come back.
+        // The out-of-service taint declares that the node will not return.
         let mut lost = down();
         let mut node = lost.places[0].node.as_deref().unwrap().clone();
         node.spec.taints = serde_json::from_value(json!([{"key": OUT_OF_SERVICE, "effect": "NoExecute"}])).unwrap();
@@ -521,7 +528,7 @@ mod tests {
         assert!(plan(&observed, &mut waits, Instant::now(), PATIENCE).actions.is_empty());
     }
 
-    /// The state of one of two nodes, or the controller's knowledge of it.
+    /// The state of one of the two nodes, either actual or cached.
     #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash)]
     struct Side {
         has_pod: bool,
@@ -530,17 +537,17 @@ mod tests {
         is_attached: bool,
     }
 
-    /// Two nodes that want the volume.
+    /// A model of two nodes that compete for the volume.
     #[derive(Debug, Clone, Default, PartialEq, Eq, Hash)]
     struct World {
         sides: [Side; 2],
-        /// Whether containers run with the volume.
+        /// Whether each node runs containers that use the volume.
         runs: [bool; 2],
         /// The state in the caches.
         seen: [Side; 2],
-        /// The next step of the controller.
+        /// The controller's remaining planned steps.
         planned: Vec<String>,
-        /// Whether the nodes used the volume when it decided so.
+        /// Whether each node was using the volume when the controller planned those steps.
         read: [bool; 2],
     }
 
@@ -561,7 +568,7 @@ mod tests {
     }
 
     impl World {
-        /// Returns every world that one event can make of this one.
+        /// Returns every state reachable from this state in one event.
         fn next(&self, plans: &mut HashMap<[Side; 2], Vec<String>>) -> Vec<Self> {
             let mut found = Vec::new();
             let mut add = |change: &dyn Fn(&mut Self)| {
@@ -571,7 +578,7 @@ mod tests {
             };
             for node in 0..2 {
                 let (side, runs) = (self.sides[node], self.runs[node]);
-                // A pod comes or is forced away. Its kubelet learns that later.
+                // A pod is created or force-deleted. Its kubelet finds out later.
                 add(&|next| next.sides[node].has_pod = !side.has_pod);
                 if !runs {
                     add(&|next| next.sides[node].is_used = side.has_pod);
@@ -582,7 +589,7 @@ mod tests {
                 if !side.has_pod {
                     add(&|next| next.runs[node] = false);
                 }
-                // Each cache is as old as it likes to be.
+                // Each cache can be arbitrarily stale.
                 add(&|next| next.seen[node].has_pod = side.has_pod);
                 add(&|next| next.seen[node].is_used = side.is_used);
             }
@@ -596,7 +603,8 @@ mod tests {
             found
         }
 
-        /// Does a step, which the next decision sees. The node's status is only written as it was read.
+        /// Executes a step and makes it visible to the next plan. A write to the node's status conflicts if the status
+        /// changed after it was read.
         fn step(&mut self, step: &str, rest: &[String]) {
             let (verb, node) = step.split_once(' ').unwrap();
             let node = usize::from(node == "b");

@@ -1,8 +1,8 @@
-//! Decides when a pod is available: how long it has been ready, by our own clock.
+//! Decides whether a pod is available, by measuring how long it has been ready on the controller's clock.
 //!
-//! Kubernetes 29229: the time in a pod's condition comes from its node's clock. Compared with another clock, it makes a
-//! pod available too early or too late. So we time every transition that we see. We trust the node only for transitions
-//! before we started.
+//! The timestamp in a pod's `Ready` condition comes from its node's clock. With clock skew, the pod would become
+//! available too early or too late (Kubernetes issue 29229). The controller therefore times every transition that it
+//! observes, and uses the node's timestamp only for transitions that happened before it started.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -16,36 +16,39 @@ use squall_process::faults::mutants::Mutant;
 
 use crate::runtime::Key;
 
-/// Returns how long until the pod counts as available; `None` if it is not ready. It has to be ready for `needed`.
-/// `watched` is how long it has been so, if we saw it become ready. Each pod has its own wait (Kubernetes 108266: all pods
-/// were checked when the first was due, and never again).
+/// Returns the time until the pod becomes available, or `None` if it is not ready.
+///
+/// The pod must be ready for `min_ready`. `ready_for` is how long it has been ready, if the controller observed the
+/// transition. Each pod has its own deadline (in Kubernetes issue 108266, all pods were checked when the first was due,
+/// and never again).
 pub fn until_available(pod: &Pod, watched: Option<Duration>, needed: Duration, now: Timestamp) -> Option<Duration> {
     let ready = pod_condition(pod, "Ready").filter(|condition| condition.status == "True")?;
     let by_its_word = || now.duration_since(ready.last_transition_time.timestamp());
-    // A node's clock that runs ahead must not make a pod wait longer than necessary.
+    // A node clock that runs ahead must not make the pod wait longer than `min_ready`.
     let passed =
         watched.unwrap_or_else(|| Duration::try_from(by_its_word().max(SignedDuration::ZERO)).unwrap_or_default());
     Some(needed.saturating_sub(passed))
 }
 
-/// The last seen readiness of each owner's pods.
+/// Tracks the last observed readiness of each owner's pods.
 #[derive(Default)]
 pub struct Seen {
     owners: Mutex<HashMap<Key, HashMap<String, State>>>,
 }
 
-/// The readiness of a pod when it was last seen.
+/// The last observed readiness of a pod.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum State {
     NotReady,
-    /// It was already ready when we first saw its owner.
+    /// The pod was already ready when its owner was first observed.
     ReadyBefore(Time),
-    /// We saw it become ready: the time in its condition, and the time by our clock.
+    /// The pod was observed becoming ready. Holds the time in its condition and the time on the controller's clock.
     Ready(Time, Instant),
 }
 
 impl Seen {
-    /// Records the readiness of an owner's pods. Returns, by uid, how long each has been ready if we saw it become so.
+    /// Records the readiness of an owner's pods. Returns how long each pod has been ready, by UID, for the pods that
+    /// were observed becoming ready.
     pub fn look<'a>(&self, owner: &Key, pods: impl Iterator<Item = &'a Pod>) -> HashMap<String, Duration> {
         let mut owners = self.owners.lock();
         let before = owners.get(owner);
@@ -66,18 +69,19 @@ impl Seen {
         if Mutant::TrustClocks.is_on() { HashMap::new() } else { ready_for }
     }
 
-    /// Forgets an owner that is gone.
+    /// Removes the state of a deleted owner.
     pub fn forget(&self, owner: &Key) {
         self.owners.lock().remove(owner);
     }
 }
 
-/// Since when the pod has been ready, according to its condition.
+/// Returns when the pod became ready, according to its `Ready` condition.
 fn ready_since(pod: &Pod) -> Option<Time> {
     pod_condition(pod, "Ready").filter(|ready| ready.status == "True").map(|ready| ready.last_transition_time)
 }
 
-/// Returns the state of a pod now. `known` is its previous state; the outer `None` means that its owner is new to us.
+/// Returns the new state of a pod. `previous` is its last state; the outer `None` means that the owner has not been
+/// observed before.
 fn next(known: Option<Option<State>>, ready: Option<Time>, now: Instant) -> State {
     match (known, ready) {
         (_, None) => State::NotReady,
@@ -87,7 +91,7 @@ fn next(known: Option<Option<State>>, ready: Option<Time>, now: Instant) -> Stat
         {
             state
         }
-        // It was not ready, did not exist, or was briefly not ready in between.
+        // The pod was not ready, did not exist, or was briefly unready between two observations.
         (Some(_), Some(since)) => State::Ready(since, now),
     }
 }
@@ -115,9 +119,9 @@ mod tests {
         let look = |ready| seen.look(&owner, std::iter::once(&pod(ready))).get("p").copied();
         assert_eq!(look(None), None);
         let first = look(Some(1)).unwrap();
-        assert!(first < Duration::from_secs(60), "whatever the node's clock says");
+        assert!(first < Duration::from_secs(60), "the node's clock must be ignored");
         assert!(look(Some(1)).unwrap() >= first);
-        assert!(look(Some(2)).is_some(), "it was not ready in between");
+        assert!(look(Some(2)).is_some(), "the pod was unready between observations");
         assert_eq!(look(None), None);
     }
 

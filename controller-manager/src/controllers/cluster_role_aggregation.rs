@@ -1,4 +1,4 @@
-//! Fills ClusterRoles that have an aggregation rule with the rules of those that they select.
+//! Fills each ClusterRole that has an aggregation rule with the rules of the ClusterRoles that it selects.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, 
 /// Aggregates ClusterRoles.
 pub struct ClusterRoleAggregationController;
 
-/// A role with an aggregation rule, and all others in the order of their names.
+/// A role with an aggregation rule, and all other roles sorted by name.
 pub struct Observed {
     role: Arc<ClusterRole>,
     others: Vec<Arc<ClusterRole>>,
@@ -21,7 +21,7 @@ impl Controller for ClusterRoleAggregationController {
     type Observed = Observed;
     const NAME: &'static str = "clusterrole-aggregation-controller";
 
-    /// Any role may be, or may no longer be, a part of any other.
+    /// Enqueues all aggregating roles, because any of them may select, or have selected, the changed role.
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key> {
         if change.kind == CachedKind::ClusterRole { self.all_keys(caches) } else { Vec::new() }
     }
@@ -92,10 +92,10 @@ mod tests {
         let others = [role("1", "b", "pods"), role("2", "a", "pods"), role("3", "a", "jobs"), role("4", "c", "nodes")];
         let others: Vec<_> = others.into_iter().map(Arc::new).collect();
         let observed = Observed { role: Arc::new(role_of(Vec::new())), others: others.clone() };
-        let Some(Action::Update(updated)) = plan(&observed) else { panic!("the role is not updated") };
-        let Object::ClusterRole(updated) = *updated else { panic!("it is another kind") };
+        let Some(Action::Update(updated)) = plan(&observed) else { panic!("expected an update") };
+        let Object::ClusterRole(updated) = *updated else { panic!("expected a ClusterRole") };
         let resources: Vec<&str> = updated.rules.iter().map(|rule| rule.resources[0].as_str()).collect();
         assert_eq!(resources, ["pods", "jobs"]);
-        assert_eq!(plan(&Observed { role: Arc::new(role_of(updated.rules.clone())), others }), None, "nothing is left");
+        assert_eq!(plan(&Observed { role: Arc::new(role_of(updated.rules.clone())), others }), None, "a second plan must be empty");
     }
 }

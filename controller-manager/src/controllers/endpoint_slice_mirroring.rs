@@ -1,4 +1,4 @@
-//! The EndpointSlices of services without a selector: mirrors of the Endpoints that others write for them.
+//! Mirrors the externally managed Endpoints of Services without a selector into EndpointSlices.
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -13,17 +13,17 @@ use super::endpoint_slice::{MANAGED_BY, SERVICE_NAME};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
 const MANAGER: &str = "endpointslicemirroring-controller.k8s.io";
-/// Endpoints with this label are mirrored by those that write them.
+/// Endpoints with this label are not mirrored, because their author manages the slices.
 const SKIP: &str = "endpointslice.kubernetes.io/skip-mirror";
-/// Endpoints with this annotation are a lock of older clients.
+/// Endpoints with this annotation are leader election locks of older clients.
 const LOCK: &str = "control-plane.alpha.kubernetes.io/leader";
-/// Annotations that say something of the Endpoints only.
+/// Annotations that apply only to the Endpoints and are not copied.
 const OWN: [&str; 2] =
     ["kubectl.kubernetes.io/last-applied-configuration", "endpoints.kubernetes.io/last-change-trigger-time"];
 /// Maximum number of addresses of a subset (Kubernetes: `--mirroring-max-endpoints-per-subset`).
 const MOST: usize = 1_000;
 
-/// Keeps the mirrors up to date.
+/// Keeps mirrored EndpointSlices up to date.
 pub struct EndpointSliceMirroringController;
 
 /// The observed state of a service and of its Endpoints.
@@ -117,7 +117,7 @@ fn plan(observed: &Observed) -> Vec<Action> {
     actions
 }
 
-/// The slices of Endpoints: one for each group of ports and each family of addresses.
+/// Returns the desired slices for an Endpoints object: one for each combination of ports and address family.
 fn slices(endpoints: &Endpoints) -> Vec<EndpointSlice> {
     let mut slices: Vec<EndpointSlice> = Vec::new();
     for subset in &endpoints.subsets {
@@ -165,7 +165,7 @@ fn ports(subset: &EndpointSubset) -> Vec<EndpointPort> {
     subset.ports.iter().map(port).collect()
 }
 
-/// Endpoints may have an address in another form than slices.
+/// Returns the canonical form of an IP address. Endpoints allow other spellings, but EndpointSlices do not.
 fn canonical(ip: &str) -> String {
     ip.parse::<IpAddr>().map_or_else(|_| ip.to_owned(), |ip| ip.to_string())
 }

@@ -1,4 +1,5 @@
-//! Makes the claims of ephemeral volumes. A pod owns them, and they go with it.
+//! Creates the PersistentVolumeClaims for generic ephemeral volumes. The pod owns these claims, so they are deleted
+//! with it.
 
 use std::sync::Arc;
 
@@ -12,14 +13,14 @@ use squall_api::meta::{controller_of, controller_reference};
 use super::persistent_volume::pods::check_owner;
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Makes the claims of ephemeral volumes.
+/// Creates the claims of ephemeral volumes.
 pub struct EphemeralVolumeController;
 
-/// A pod, and the claims that there are for its ephemeral volumes.
+/// A pod and the existing claims of its ephemeral volumes.
 pub struct Observed {
     pod: Arc<Pod>,
     claims: Vec<PersistentVolumeClaim>,
-    /// Why a claim could not be made the last time.
+    /// The error of the previous reconciliation, if it failed to create a claim.
     failure: Option<String>,
 }
 
@@ -119,14 +120,14 @@ mod tests {
             "spec": {"volumes": [{"name": "v", "ephemeral": {"volumeClaimTemplate": template}}, {"name": "w", "emptyDir": {}}]}}))
         .unwrap();
         let mut observed = Observed { pod: Arc::new(pod), claims: Vec::new(), failure: None };
-        let Some(Action::Create(object)) = plan(&observed).actions.pop() else { unreachable!("nothing is made") };
+        let Some(Action::Create(object)) = plan(&observed).actions.pop() else { unreachable!("expected a claim to be created") };
         let claim = PersistentVolumeClaim::try_from(*object).unwrap();
         assert_eq!((claim.metadata.name.as_str(), claim.metadata.labels["a"].as_str()), ("p-v", "b"));
         assert_eq!(claim.spec.storage_class_name.as_deref(), Some("fast"));
         observed.claims = vec![claim];
         assert_eq!(plan(&observed), Plan::default());
         observed.claims[0].metadata.owner_references.clear();
-        let Some(Action::Record(event)) = plan(&observed).actions.pop() else { unreachable!("nothing is said") };
+        let Some(Action::Record(event)) = plan(&observed).actions.pop() else { unreachable!("expected an event") };
         assert_eq!(event.message, "ephemeral volume v: PVC n/p-v was not created for pod n/p (pod is not owner)");
     }
 }

@@ -1,4 +1,4 @@
-//! The controllers, and the list of them all.
+//! The controllers, and the registry that selects them by name.
 
 mod attach_detach;
 mod availability;
@@ -36,7 +36,7 @@ use crate::runtime::{Caches, Handle, start};
 /// Starts a controller. Dropping the handle stops it.
 pub type Start = fn(&Caches, &Client, Timing) -> Handle;
 
-/// Every controller, by the name that it has for Kubernetes' controller manager.
+/// All controllers, by their names in kube-controller-manager.
 const CONTROLLERS: &[(&str, Start)] = &[
     ("deployment-controller", |caches, client, timing| {
         start(deployment::DeploymentController { timing }, caches, client.clone())
@@ -107,11 +107,11 @@ const CONTROLLERS: &[(&str, Start)] = &[
     ("namespace-controller", |caches, client, _| start(namespace::NamespaceController, caches, client.clone())),
 ];
 
-/// A controller whose work apiservers do. Its name is still taken.
+/// A controller whose work is done by the apiservers. Its name is still accepted for compatibility.
 const MOVED: &str = "customresourcedefinition-controller";
 
-/// Returns the controllers that a list of words means: names, `*` for all, `-NAME` for all but one. The error names a
-/// word that means none.
+/// Returns the controllers selected by `patterns`: a name, `*` for all controllers, or `-NAME` to exclude a controller.
+/// Fails if a pattern names an unknown controller.
 pub fn chosen(words: &[String]) -> Result<Vec<Start>, String> {
     let is_known = |word: &str| ["*", MOVED].contains(&word) || CONTROLLERS.iter().any(|(name, _)| *name == word);
     if let Some(unknown) = words.iter().find(|word| !is_known(word.strip_prefix('-').unwrap_or(word))) {
@@ -119,7 +119,7 @@ pub fn chosen(words: &[String]) -> Result<Vec<Start>, String> {
         return Err(format!("{unknown:?} is not in the list of known controllers: {}", names.join(", ")));
     }
     let is_chosen = |name: &str| {
-        // Kubernetes: the first word about a controller counts.
+        // As in Kubernetes, the first pattern that names a controller takes precedence.
         let word = words.iter().find(|word| word.strip_prefix('-').unwrap_or(word) == name);
         word.map_or_else(|| words.iter().any(|word| word == "*"), |word| word == name)
     };
@@ -141,7 +141,7 @@ mod tests {
         assert_eq!(count(&["*", "-scheduler"]), Ok(all - 1));
         assert_eq!(count(&["scheduler", "namespace-controller"]), Ok(2));
         assert_eq!(count(&["-scheduler"]), Ok(0));
-        assert_eq!(count(&["customresourcedefinition-controller", "scheduler"]), Ok(1), "of an earlier release");
+        assert_eq!(count(&["customresourcedefinition-controller", "scheduler"]), Ok(1), "a name from an earlier release");
         assert!(count(&["*", "-other"]).unwrap_err().starts_with("\"-other\" is not in the list of known controllers"));
     }
 }

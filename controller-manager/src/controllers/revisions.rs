@@ -1,6 +1,6 @@
-//! The history of a workload's template, which StatefulSets and DaemonSets keep as ControllerRevisions.
+//! The template history that StatefulSets and DaemonSets store as ControllerRevisions.
 //!
-//! Kubernetes: `pkg/controller/history`. Data decides whether two revisions are the same, never their hashes.
+//! This follows Kubernetes' `pkg/controller/history`. Revisions are compared by their data, never by their hashes.
 
 use squall_api::apps::v1::ControllerRevision;
 use squall_api::controller_revision::{HASH_LABEL, REVISION_LABEL, data_of, restores, same_data};
@@ -13,44 +13,45 @@ use squall_api::{hash, meta};
 use crate::runtime::ownership::{Claim, claim, settle};
 use crate::runtime::{Action, Caches};
 
-/// The longest part of a revision's name that its owner gives it.
+/// Maximum length of the owner's name within a revision's name.
 const MAX_PREFIX: usize = 223;
 
-/// How a kind makes the hash in the names of its revisions, and the label that has it.
+/// How a kind computes the hash in its revision names, and which label holds the hash.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Naming {
-    /// By the data of the revision: StatefulSets.
+    /// Hash of the revision's data. Used by StatefulSets.
     ByData,
-    /// By the template, as in the names of ReplicaSets: DaemonSets.
+    /// Hash of the pod template, as in ReplicaSet names. Used by DaemonSets.
     ByTemplate,
 }
 
-/// The present template of an owner, which becomes a revision.
+/// The current template of an owner, from which a revision is created.
 pub struct Snapshot<'a, K> {
     /// A StatefulSet or a DaemonSet.
     pub owner: &'a K,
-    /// Its template.
+    /// The owner's pod template.
     pub template: &'a PodTemplateSpec,
-    /// How its revisions are named.
+    /// How the owner's revisions are named.
     pub naming: Naming,
-    /// The collision count in its status.
+    /// The collision count in the owner's status.
     pub collisions: Option<i32>,
 }
 
-/// The revision of the present template.
+/// The revision of the current template.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Present {
     /// The revision, as it is after the action.
     pub revision: ControllerRevision,
     /// The collision count after the action.
     pub collisions: Option<i32>,
-    /// Creates the revision, or makes an earlier one the newest; `None` if it is the newest already.
+    /// Creates the revision, or renumbers an older revision to be the newest. `None` if the revision is already the
+    /// newest.
     pub action: Option<Action>,
 }
 
 impl<K: OneKind> Snapshot<'_, K> {
-    /// Finds the revision of the template, or makes it. `own` are the owner's revisions, sorted; `others` are those that
-    /// may have the name of a new one.
+    /// Finds or creates the revision of the template. `own` holds the owner's revisions, sorted. `others` holds
+    /// revisions whose names could collide with a new revision.
     pub fn present(&self, own: &[ControllerRevision], others: &[ControllerRevision]) -> Present {
         let collisions = self.collisions;
         let number = next_number(own);
@@ -68,8 +69,8 @@ impl<K: OneKind> Snapshot<'_, K> {
         }
     }
 
-    /// Makes a revision with a name that no other data has. As in Kubernetes, one with the same name and data is taken as
-    /// it is, whoever owns it.
+    /// Creates a revision, incrementing the collision count until its name is free. As in Kubernetes, an existing
+    /// revision with the same name and data is reused, regardless of its owner.
     fn create(&self, number: i64, own: &[ControllerRevision], others: &[ControllerRevision]) -> Present {
         let mut collisions = self.collisions;
         loop {
@@ -107,8 +108,9 @@ impl<K: OneKind> Snapshot<'_, K> {
     }
 }
 
-/// Returns the revisions that may concern an owner: its own, those without a controller in its namespace, and those that may
-/// have the name of a new one. Namespaces have many others, which are not converted.
+/// Returns the revisions that may be relevant to an owner: its own revisions, orphaned revisions in its namespace, and
+/// revisions whose names could collide with a new revision. Filters before converting, because a namespace can have
+/// many unrelated revisions.
 pub fn near(caches: &Caches, owner: &ObjectMeta) -> Vec<ControllerRevision> {
     let prefix = format!("{}-", owner.name);
     let concerns = |meta: &ObjectMeta| match meta::controller_of(meta) {
@@ -121,7 +123,7 @@ pub fn near(caches: &Caches, owner: &ObjectMeta) -> Vec<ControllerRevision> {
     near.filter_map(|revision| ControllerRevision::try_from(revision.0.clone()).ok()).collect()
 }
 
-/// Returns the revisions that an owner has, sorted, and the actions by which it adopts those without an owner.
+/// Returns an owner's revisions, sorted, and the actions that adopt matching orphans.
 pub fn owned<K: OneKind>(
     owner: &K,
     selector: &Selector,
@@ -135,7 +137,7 @@ pub fn owned<K: OneKind>(
     (kept, orphans.filter_map(|revision| settle(Claim::Adopt, owner, revision)).collect())
 }
 
-/// Sorts revisions: the newest is the last one.
+/// Sorts revisions from oldest to newest.
 pub fn sort(revisions: &mut [ControllerRevision]) {
     let age = |revision: &ControllerRevision| {
         let created = revision.metadata.creation_timestamp;
@@ -144,12 +146,13 @@ pub fn sort(revisions: &mut [ControllerRevision]) {
     revisions.sort_by(|one, other| age(one).cmp(&age(other)).then_with(|| one.metadata.name.cmp(&other.metadata.name)));
 }
 
-/// Returns the number of the next revision after these, which are sorted.
+/// Returns the revision number that follows the `sorted` revisions.
 pub fn next_number(sorted: &[ControllerRevision]) -> i64 {
     sorted.last().map_or(1, |newest| newest.revision.saturating_add(1))
 }
 
-/// Deletes the oldest revisions beyond a limit; they are sorted. One in use is spared, and a newer one goes instead.
+/// Deletes the oldest of the `sorted` revisions that exceed `limit`. A revision that is in use is kept, and a newer
+/// revision is deleted instead.
 pub fn forget(
     sorted: &[&ControllerRevision],
     limit: Option<i32>,
@@ -190,7 +193,7 @@ mod tests {
         Snapshot { owner: set, template, naming: Naming::ByData, collisions }.present(own, others)
     }
 
-    /// The numbers after each template of a row, in the order of creation.
+    /// Applies each sequence of templates and checks the revision numbers, listed in order of creation.
     #[test]
     fn an_earlier_template_becomes_the_newest_revision_again() {
         for (templates, numbers) in [
@@ -240,15 +243,15 @@ mod tests {
         let set = set("a");
         let first = present(&set, &[], &[]);
         let mut other = first.revision.clone();
-        assert_eq!(present(&set, &[], &[other.clone()]).action, None, "the same data can be used");
+        assert_eq!(present(&set, &[], &[other.clone()]).action, None, "a revision with the same data is reused");
         other.data = RawExtension { raw: b"{}".to_vec() };
         let second = present(&set, &[], &[other]);
         assert_eq!((first.collisions, second.collisions), (None, Some(1)));
         assert_ne!(first.revision.metadata.name, second.revision.metadata.name);
     }
 
-    /// Kubernetes 61998: of two revisions with the same data, now one and now the other was taken, and the pods rolled for
-    /// ever.
+    /// Kubernetes issue 61998: the controller alternated between two revisions with the same data, and the pods rolled
+    /// forever.
     #[test]
     fn of_two_equal_revisions_always_the_same_one_counts() {
         let set = set("a");

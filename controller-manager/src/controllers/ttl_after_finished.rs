@@ -1,4 +1,4 @@
-//! Deletes Jobs that have finished, once their `ttlSecondsAfterFinished` are over.
+//! Deletes finished Jobs once their `ttlSecondsAfterFinished` has expired.
 
 use jiff::Timestamp;
 use squall_api::batch::v1::{CronJob, Job};
@@ -10,7 +10,7 @@ use squall_process::Timing;
 use super::cron_job::{finished, start_of};
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Deletes finished Jobs after a time.
+/// Deletes finished Jobs after their TTL.
 pub struct TtlAfterFinishedController {
     pub timing: Timing,
 }
@@ -18,7 +18,8 @@ pub struct TtlAfterFinishedController {
 /// A Job that may have to be deleted.
 pub struct Observed {
     job: Job,
-    /// Whether its CronJob has still to note it. Without the Job, that would start it again.
+    /// Whether the Job's CronJob has not recorded it yet. If the Job were deleted now, the CronJob would create it
+    /// again.
     is_news: bool,
 }
 
@@ -72,7 +73,7 @@ fn plan(Observed { job, is_news }: Observed, timing: &Timing, now: Timestamp) ->
         wait = wait.max(timing.seconds(1));
     }
     if wait.is_zero() {
-        // A Job whose seconds were changed meanwhile stays.
+        // Do not delete the Job if its TTL was changed in the meantime.
         return Plan::of(vec![Action::DeleteUnchanged { object: Box::new(job.into()), propagation: "Foreground" }]);
     }
     Plan { wake_after: Some(wait), ..Plan::default() }
@@ -110,7 +111,7 @@ mod tests {
             (Some(30), "Failed", 500, false, None),
             (Some(0), "Complete", 100, false, None),
             (Some(0), "Complete", 100, true, seconds(1)),
-            // The clock of whoever finished it is ahead.
+            // The clock that recorded the finish time is ahead.
             (Some(30), "Complete", 90, false, seconds(40)),
         ] {
             let plan = plan(Observed { job: job(ttl, end, 100), is_news }, &Timing::KUBERNETES, at(now));

@@ -1,5 +1,5 @@
-//! The simulated drivers of volumes: they attach at once what they are asked for. In Kubernetes, they come with the
-//! storage.
+//! A simulated CSI attacher, which completes every VolumeAttachment immediately. In Kubernetes, each storage driver
+//! provides its own attacher.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -9,17 +9,17 @@ use squall_api::{Kind, Object};
 use super::persistent_volume::volume::Volume;
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Attaches volumes.
+/// Marks VolumeAttachments as attached.
 pub struct VolumeAttacher;
 
-/// An attachment that somebody has asked for.
+/// A pending VolumeAttachment.
 pub struct Observed {
     attachment: Object,
-    /// What the driver calls the volume.
+    /// The driver's ID for the volume.
     handle: String,
 }
 
-/// Returns the kind of attachments.
+/// Returns the VolumeAttachment kind.
 pub fn attachments() -> Option<Kind> {
     Kind::find("storage.k8s.io", "volumeattachments")
 }
@@ -36,7 +36,7 @@ impl Controller for VolumeAttacher {
         let Some(meta) = &change.new else { return Vec::new() };
         match change.kind {
             CachedKind::Untyped(kind) if Some(kind) == attachments() => vec![Key::new("", &meta.name)],
-            // An attachment can be seen before its volume.
+            // An attachment can be observed before its volume.
             CachedKind::Untyped(kind) if Some(kind) == Volume::kind() => self.all_keys(caches),
             _ => Vec::new(),
         }
@@ -64,7 +64,7 @@ impl Controller for VolumeAttacher {
         let Observed { attachment, handle } = observed;
         let mut json = attachment.to_json();
         let patch = json!({"status": {"attached": true, "attachmentMetadata": {"volumeHandle": handle}}});
-        // The patch has the form of the kind.
+        // A merge patch cannot fail, and this patch matches the kind's schema.
         drop(Patch::Merge(patch).apply(&mut json, None));
         let attached = Object::from_json(attachment.kind(), json).ok();
         Plan::of(attached.into_iter().map(|attached| Action::UpdateStatus(Box::new(attached))).collect())

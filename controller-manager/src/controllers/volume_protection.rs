@@ -1,4 +1,5 @@
-//! Keeps claims that pods use, and volumes that are bound, from being deleted: by a finalizer that goes with the last use.
+//! Prevents the deletion of claims that pods use and of volumes that are bound, with a finalizer that is removed after
+//! the last use.
 
 use std::time::Duration;
 
@@ -16,7 +17,7 @@ use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, 
 
 const OF_CLAIMS: &str = "kubernetes.io/pvc-protection";
 const OF_VOLUMES: &str = "kubernetes.io/pv-protection";
-/// How soon to look again if the cache of pods may lag behind that of claims.
+/// Delay before retrying when the pod cache may lag behind the claim cache.
 const SOON: Duration = Duration::from_millis(200);
 
 /// Protects claims.
@@ -28,19 +29,19 @@ pub struct VolumeProtection;
 /// A claim or a volume.
 pub struct Observed {
     object: Object,
-    /// The finalizer that protects it.
+    /// The protection finalizer for the object's kind.
     finalizer: &'static str,
     use_of_it: Use,
 }
 
-/// Whether an object is used.
+/// Whether an object is in use.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Use {
-    /// It is, or it does not matter since the object stays.
+    /// The object is in use, or is not being deleted.
     Some,
-    /// Nobody uses it.
+    /// The object is not in use.
     None,
-    /// The caches do not show it yet.
+    /// The caches are too stale to decide.
     Unknown,
 }
 
@@ -58,7 +59,7 @@ impl Controller for ClaimProtection {
         if change.kind == CachedKind::Untyped(kind) {
             return new.map(|meta| Key::new(&meta.namespace, &meta.name)).into_iter().collect();
         }
-        // A pod that goes may have been the last one to use a claim, even if another one has its name by now.
+        // A deleted pod may have been the last user of a claim, even if a new pod already has its name.
         let is_going = |old: &&ObjectMeta| {
             change.kind == CachedKind::Pod
                 && new.is_none_or(|new| new.deletion_timestamp.is_some() || new.uid != old.uid)
@@ -118,14 +119,15 @@ impl Controller for VolumeProtection {
     }
 }
 
-/// Returns whether pods use a claim that is being deleted. `is_complete`: every pod is known that had a node by then.
+/// Returns whether any pod uses a terminating claim. `cache_synced` is whether the pod cache has caught up with the
+/// claim's deletion.
 fn of_claim<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a Pod>, is_complete: bool) -> Use {
     let mut found = Use::None;
     for pod in pods.filter(|pod| uses(pod, claim)) {
         if !pod.spec.node_name.is_empty() {
             return Use::Some;
         }
-        // The scheduler gives nodes to those pods only that this cache shows.
+        // An unscheduled pod may already have a node that the stale cache does not show.
         if !is_complete {
             found = Use::Unknown;
         }
@@ -135,7 +137,8 @@ fn of_claim<'a>(claim: &PersistentVolumeClaim, pods: impl Iterator<Item = &'a Po
 
 fn uses(pod: &Pod, claim: &PersistentVolumeClaim) -> bool {
     let meta = &pod.metadata;
-    // Kubernetes: its kubelet is done with it, and the pod itself may wait for the claim.
+    // As in Kubernetes, ignore a force-deleted pod for its ephemeral claim. Its kubelet is finished with it, and the
+    // pod's deletion may be waiting for the claim.
     let is_over = meta.deletion_timestamp.is_some() && meta.deletion_grace_period_seconds == Some(0);
     claims(pod).any(|used| {
         used.name == claim.metadata.name && (!used.is_ephemeral || (!is_over && check_owner(pod, claim).is_ok()))
@@ -155,7 +158,7 @@ fn plan(observed: Observed) -> Plan {
             finalizer,
         },
         (true, true, Use::Unknown) => return Plan { wake_after: Some(SOON), ..Plan::default() },
-        // The apiserver protects new objects itself. This one is older.
+        // The apiserver adds the finalizer to new objects. This object predates that.
         (false, false, _) => {
             object.meta_mut().finalizers.push(finalizer.to_owned());
             Action::Update(Box::new(object))
@@ -199,7 +202,7 @@ mod tests {
         }
     }
 
-    /// Kubernetes 76703: a claim went although a pod had just got a node, which the cache did not show yet.
+    /// Kubernetes issue 76703: a claim was deleted although a pod had just been scheduled, because the cache was stale.
     #[test]
     fn a_claim_is_used_by_pods_that_have_a_node() {
         let own = claim(json!({"metadata": {"name": "p-v", "ownerReferences":

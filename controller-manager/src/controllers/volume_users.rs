@@ -1,5 +1,5 @@
-//! An index of the pods, attachments and nodes of each volume. Without it, the controller would search all of them for every
-//! volume.
+//! An index of the pods, attachments and nodes that use each volume, so that the attach/detach controller does not have
+//! to scan all objects for every volume.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -7,44 +7,45 @@ use squall_api::core::v1::{Node, Pod};
 
 use super::persistent_volume::pods;
 
-/// A key of the index, and the objects that it leads to.
+/// A key of the index. Each variant maps to a different kind of object.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub enum Used {
-    /// A claim, by its namespace and name: pods.
+    /// A claim's namespace and name. Maps to the pods that use the claim.
     Claim(String, String),
-    /// A volume: attachments.
+    /// A volume name. Maps to its VolumeAttachments.
     Volume(String),
-    /// A volume as its driver knows it: nodes that list it.
+    /// A volume's unique driver name. Maps to the nodes that list it as attached.
     Listed(String),
-    /// A node: volumes with an attachment to it.
+    /// A node name. Maps to the volumes that have an attachment to the node.
     Node(String),
 }
 
-/// The names of the objects by key. An object may have been deleted since.
+/// Object names by key. Entries can be stale, because deleted objects are removed lazily.
 #[derive(Debug, Default)]
 pub struct Users(HashMap<Used, BTreeSet<String>>);
 
 impl Users {
-    /// Adds the name of an object to a key.
+    /// Adds an object name under a key.
     pub fn add(&mut self, used: Used, name: &str) {
         self.0.entry(used).or_default().insert(name.to_owned());
     }
 
-    /// Adds a pod to each of its claims.
+    /// Indexes a pod under each of its claims.
     pub fn add_pod(&mut self, pod: &Pod) {
         for claim in pods::claims(pod) {
             self.add(Used::Claim(pod.metadata.namespace.clone(), claim.name), &pod.metadata.name);
         }
     }
 
-    /// Adds a node to each volume that it lists.
+    /// Indexes a node under each volume that it lists as attached.
     pub fn add_node(&mut self, node: &Node) {
         for attached in &node.status.volumes_attached {
             self.add(Used::Listed(attached.name.clone()), &node.metadata.name);
         }
     }
 
-    /// Returns the objects of a key. `find` looks one up by its name; the index forgets a name for which it returns `None`.
+    /// Returns the objects under a key. `find` looks up an object by name; names for which it returns `None` are
+    /// removed from the index.
     pub fn of<T>(&mut self, used: &Used, mut find: impl FnMut(&str) -> Option<T>) -> Vec<T> {
         let Some(names) = self.0.get_mut(used) else { return Vec::new() };
         let mut found = Vec::new();

@@ -1,4 +1,4 @@
-//! The effects that a controller can ask for.
+//! The effects that a controller can request.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,20 +20,20 @@ pub enum Action {
         /// The event to record on success; the name is appended to its message.
         created: Happening,
     },
-    /// Store the object, if it has not changed since it was read.
+    /// Update the object. Conflicts if it has changed since it was read.
     Update(Box<Object>),
-    /// Store the object's status, if it has not changed since it was read.
+    /// Update the object's status. Conflicts if the object has changed since it was read.
     UpdateStatus(Box<Object>),
-    /// Store the number of replicas of an object by its scale, if it has not changed since it was read.
+    /// Set the replica count through the scale subresource. Conflicts if the object has changed since it was read.
     Scale {
         /// The object as it was read.
         object: Box<Object>,
-        /// The new number.
+        /// The new replica count.
         replicas: i32,
     },
-    /// Store the finalizers in the spec of a namespace, if it has not changed since it was read.
+    /// Update a namespace's `spec.finalizers`. Conflicts if the namespace has changed since it was read.
     Finalize(Box<Object>),
-    /// Delete the object with this uid; succeeds if it is already gone.
+    /// Delete the object with this UID. Succeeds if it is already deleted.
     Delete {
         /// Kind of the object.
         kind: Kind,
@@ -41,28 +41,29 @@ pub enum Action {
         namespace: String,
         /// Name of the object.
         name: String,
-        /// A precondition: another object of the same name stays.
+        /// A precondition, so that a different object with the same name is not deleted.
         uid: String,
-        /// "Background", "Foreground", "Orphan" or empty.
+        /// The propagation policy: "Background", "Foreground", "Orphan" or empty.
         propagation: &'static str,
     },
-    /// Delete the object, if it has not changed since it was read; succeeds if it is already gone.
+    /// Delete the object unless it has changed since it was read. Succeeds if it is already deleted.
     DeleteUnchanged {
         /// The object as it was read.
         object: Box<Object>,
-        /// "Background", "Foreground" or "Orphan".
+        /// The propagation policy: "Background", "Foreground" or "Orphan".
         propagation: &'static str,
     },
-    /// Delete the pod with this uid without waiting for its kubelet; succeeds if it is already gone.
+    /// Force-delete the pod with this UID, without waiting for its kubelet. Succeeds if it is already deleted.
     DeleteNow {
         /// Namespace of the pod.
         namespace: String,
         /// Name of the pod.
         name: String,
-        /// A precondition: another pod of the same name stays.
+        /// A precondition, so that a different pod with the same name is not deleted.
         uid: String,
     },
-    /// Take a finalizer off the object with this uid, whatever else has changed; succeeds if the object is already gone.
+    /// Remove a finalizer from the object with this UID, regardless of other changes. Succeeds if the object is already
+    /// deleted.
     DropFinalizer {
         /// Kind of the object.
         kind: Kind,
@@ -70,16 +71,16 @@ pub enum Action {
         namespace: String,
         /// Name of the object.
         name: String,
-        /// A precondition: another object of the same name keeps its finalizers.
+        /// A precondition, so that a different object with the same name keeps its finalizers.
         uid: String,
-        /// The finalizer.
+        /// The finalizer to remove.
         finalizer: &'static str,
     },
-    /// Delete all objects of a kind in a namespace. Fails if some stay, held by finalizers.
+    /// Delete all objects of a kind in a namespace. Fails if finalizers keep some of the objects.
     DeleteAll {
         /// A namespaced kind.
         kind: Kind,
-        /// The namespace to empty of that kind.
+        /// The namespace to delete the objects from.
         namespace: String,
     },
     /// Bind a pod to a node.
@@ -91,16 +92,16 @@ pub enum Action {
         /// Name of the node.
         node: String,
     },
-    /// Replace the object's owner references, if it has not changed since it was read.
+    /// Replace the object's owner references. Conflicts if the object has changed since it was read.
     SetOwners {
         /// The object as it was read.
         object: Box<Object>,
         /// The complete new list.
         owners: Vec<OwnerReference>,
     },
-    /// Perform the actions in batches that double in size (Kubernetes: slow start). No batch follows an error.
+    /// Perform the actions in batches that double in size (Kubernetes: slow start). Stops after a batch with an error.
     Together(Vec<Action>),
-    /// Perform the actions one after the other, up to the first error.
+    /// Perform the actions sequentially. Stops at the first error.
     InOrder(Vec<Action>),
     /// Perform all actions concurrently, even if some fail. Fails with the first error.
     AtOnce(Vec<Action>),
@@ -118,7 +119,7 @@ pub enum Action {
 }
 
 impl Action {
-    /// Deletes a pod, with the events that controllers of pods record about it at its owner.
+    /// Returns the action that deletes a pod and records the usual events on the pod's owner.
     #[must_use]
     pub fn delete_pod(owner: &ObjectId, pod: &Pod) -> Self {
         let event = |event_type, reason, message| Happening { object: owner.clone(), event_type, reason, message };
@@ -135,7 +136,7 @@ impl Action {
         }
     }
 
-    /// Adds the kinds of objects that the action writes.
+    /// Adds the kinds that the action writes to `kinds`.
     pub fn collect_kinds(&self, kinds: &mut BTreeSet<Kind>) {
         match self {
             Self::Create(object) | Self::Update(object) | Self::UpdateStatus(object) | Self::Finalize(object) => {
@@ -165,22 +166,22 @@ impl Action {
 /// The actions to perform, and when to reconcile again.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Plan {
-    /// Performed in this order.
+    /// The actions, in execution order.
     pub actions: Vec<Action>,
-    /// Time until the next reconciliation, if no change comes earlier.
+    /// The requeue delay. A change can trigger the next reconciliation sooner.
     pub wake_after: Option<Duration>,
-    /// Minimum time until the next reconciliation, so that a costly one covers several changes.
+    /// Minimum time until the next reconciliation, so that an expensive reconciliation handles several changes at once.
     pub rest: Duration,
 }
 
 impl Plan {
-    /// Creates a plan with these actions and nothing to wait for.
+    /// Creates a plan with these actions and no requeue.
     #[must_use]
     pub fn of(actions: Vec<Action>) -> Self {
         Self { actions, ..Self::default() }
     }
 
-    /// Schedules a reconciliation after this time, unless an earlier one is planned already.
+    /// Requests a reconciliation after this delay, unless an earlier one is already requested.
     pub fn wake(&mut self, after: Duration) {
         self.wake_after = Some(self.wake_after.map_or(after, |earlier| earlier.min(after)));
     }

@@ -1,4 +1,4 @@
-//! The caches that all controllers read. A standby keeps them warm too.
+//! The watch caches that all controllers read. Standby replicas also keep them in sync.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use futures_util::future::{BoxFuture, FutureExt};
 use super::graph::Graph;
 use super::untyped::UntypedCaches;
 
-/// The metadata of a cached object of any kind, without a copy.
+/// A shared reference to the metadata of a cached object of any kind.
 #[derive(Clone)]
 pub struct SharedMeta(Arc<dyn Meta + Send + Sync>);
 
@@ -37,7 +37,7 @@ impl Deref for SharedMeta {
     }
 }
 
-/// A change of an object, as its metadata before and after.
+/// A change to an object, given as its metadata before and after.
 #[derive(Clone)]
 pub struct ObjectChange {
     /// Kind of the object.
@@ -62,21 +62,22 @@ macro_rules! caches {
     (@cache Secret) => { Cache::new().transformed(metadata_of) };
     (@cache $kind:ident) => { Cache::new() };
     (cached: { $($field:ident: $kind:ident),* $(,)? }, uncached: { $($uncached:ident),* $(,)? } $(,)?) => {
-        /// A kind that has a cache. A decision can read no other kind.
+        /// A kind that has a cache. Controllers cannot read other kinds.
         #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        #[expect(missing_docs, reason = "the names are Kubernetes' own")]
+        #[expect(missing_docs, reason = "the variants are named after Kubernetes kinds")]
         pub enum CachedKind {
             $($kind,)*
-            /// A kind without a type: one that is kept, or one that users have defined. The latter has a cache while
-            /// its definition is established.
+            /// A kind without a generated type: a schema-defined kind or a custom resource. A custom resource has a
+            /// cache only while its definition is established.
             Untyped(Kind),
         }
 
         impl CachedKind {
-            /// Every kind with a type that is cached.
+            /// All cached kinds that have a generated type.
             pub const ALL: &'static [Self] = &[$(Self::$kind),*];
 
-            /// Returns `None` for the kinds that have no cache. A new kind has to be listed below as one or the other.
+            /// Converts a kind, or returns `None` if it has no cache. Every new kind must be listed below as `cached`
+            /// or `uncached`.
             #[must_use]
             pub const fn of(kind: Kind) -> Option<Self> {
                 match kind {
@@ -86,7 +87,7 @@ macro_rules! caches {
                 }
             }
 
-            /// Returns the facts of the kind.
+            /// Returns the kind's [`KindInfo`].
             #[must_use]
             pub fn info(self) -> &'static KindInfo {
                 self.kind().info()
@@ -102,12 +103,12 @@ macro_rules! caches {
             }
         }
 
-        /// A cache of each kind that a controller reads.
+        /// One cache for each kind that controllers read.
         #[derive(Clone)]
-        #[expect(missing_docs, reason = "each is the cache of the kind it is named for")]
+        #[expect(missing_docs, reason = "each field is named after the kind that it caches")]
         pub struct Caches {
             $(pub $field: Cache<$kind>,)*
-            /// The caches of the kinds without types.
+            /// The caches of the kinds without generated types.
             pub untyped: UntypedCaches,
             /// The ownership graph of all cached objects.
             pub graph: Graph,
@@ -130,12 +131,12 @@ macro_rules! caches {
                 first_of(all).await
             }
 
-            /// Waits until every cache of a kind with a type has its first complete list.
+            /// Waits until every typed cache has completed its initial list.
             pub async fn complete(&self) {
                 self.wait_for_all(1).await;
             }
 
-            /// Waits until every cache of a kind with a type has reached a revision.
+            /// Waits until every typed cache has reached a revision.
             pub async fn wait_for_all(&self, revision: u64) {
                 $(self.$field.wait_for(revision).await;)*
             }
@@ -172,7 +173,7 @@ macro_rules! caches {
                 }
             }
 
-            /// The metadata of the objects of a kind that are being deleted. The others, which are many, are not copied.
+            /// Returns the metadata of the objects of a kind that are being deleted, without cloning the other objects.
             #[must_use]
             pub fn going(&self, kind: CachedKind) -> Vec<ObjectMeta> {
                 let is_going = |meta: &&ObjectMeta| meta.deletion_timestamp.is_some();
@@ -186,7 +187,7 @@ macro_rules! caches {
                 }
             }
 
-            /// Calls `read` with the metadata of one object; `None` if it is not cached.
+            /// Calls `read` with the metadata of one object. Returns `None` if the object is not cached.
             pub fn meta<T>(&self, kind: CachedKind, namespace: &str, name: &str, read: impl FnOnce(&ObjectMeta) -> T) -> Option<T> {
                 match kind {
                     $(CachedKind::$kind => self.$field.get(namespace, name).map(|object| read(&object.metadata)),)*
@@ -210,20 +211,20 @@ macro_rules! caches {
     };
 }
 
-/// The kinds of which a cache has nothing but owners, finalizers and the other small fields of the metadata: only the garbage
-/// collector reads them, and their data may be a megabyte each. `executor` writes them by a patch.
+/// The kinds for which only metadata is cached. Only the garbage collector reads them, and each can hold a megabyte of
+/// data. The executor updates them with a patch.
 pub(super) const METADATA_ONLY: [Kind; 2] = [Kind::ConfigMap, Kind::Secret];
 
 fn metadata_of<K: Meta + Default>(mut whole: K) -> K {
     let mut kept = K::default();
     let metadata = std::mem::take(whole.meta_mut());
-    // kubectl keeps a copy of all data in an annotation.
+    // Drop the annotations, because kubectl stores a copy of all data in one of them.
     *kept.meta_mut() = ObjectMeta { annotations: Default::default(), managed_fields: Vec::new(), ..metadata };
     kept
 }
 
-/// Leaves out of a pod what only its kubelet reads: how its containers are run. Its status stays whole, since controllers
-/// write it back; `executor` writes the rest by a patch.
+/// Strips the fields of a pod that only its kubelet reads. The status is kept in full, because controllers write it
+/// back. The executor updates the other fields with a patch.
 fn as_read(mut pod: Pod) -> Pod {
     let (spec, status) = (&mut pod.spec, &mut pod.status);
     for container in spec.containers.iter_mut().chain(&mut spec.init_containers) {
@@ -242,7 +243,7 @@ fn as_read(mut pod: Pod) -> Pod {
     pod
 }
 
-/// Number of changes that a slow controller may lag behind before it has to reconcile all keys.
+/// Number of changes that a controller can lag behind before it must reconcile all keys.
 const CHANGES: usize = 16_384;
 
 caches! {
@@ -268,18 +269,18 @@ caches! {
     cluster_role_bindings: ClusterRoleBinding,
     definitions: CustomResourceDefinition,
     },
-    // Their namespace deletes them all at once; no decision reads them.
+    // No controller reads Events, and the namespace controller deletes them in bulk.
     uncached: { Event },
 }
 
 impl Caches {
-    /// Subscribes to the changes from now on.
+    /// Subscribes to future changes.
     #[must_use]
     pub fn changes(&self) -> broadcast::Receiver<ObjectChange> {
         self.changes.subscribe()
     }
 
-    /// Returns how far the caches are that rollouts are decided by.
+    /// Returns the revisions of the caches that rollout decisions depend on.
     #[must_use]
     pub fn shown(&self) -> Shown {
         Shown {
@@ -299,7 +300,7 @@ impl Caches {
         let publish = |change: Change<K>| {
             self.graph.note(kind, change.old.as_ref().map(|old| old.meta()), change.new.as_ref().map(|new| new.meta()));
             let change = ObjectChange { kind, old: meta(change.old), new: meta(change.new) };
-            // On a standby no controller is subscribed.
+            // On a standby replica, no controller is subscribed.
             drop(self.changes.send(change));
         };
         cache.follow(client.clone(), Selection::all(kind.kind()), publish).await

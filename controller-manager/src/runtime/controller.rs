@@ -20,20 +20,21 @@ use super::caches::{CachedKind, Caches, ObjectChange};
 use super::executor::{Executor, Written};
 use super::queue::{Attempt, Key, Queue};
 
-/// The rest after all keys were queued, in times of what that took.
+/// After a full resync, pause for this multiple of the time that the resync took.
 const REST_AFTER_ALL: u32 = 10;
 
-/// A controller: the pure functions `observe` and `plan`, and the keys to call them for.
+/// A controller, which maps changes to keys, observes the state of a key, and plans actions from that state.
 pub trait Controller: Send + Sync + 'static {
-    /// The state that a plan is made from, in one value.
+    /// All state that a plan depends on.
     type Observed: Send;
 
-    /// The source component of its events: `deployment-controller`.
+    /// The source component of the controller's events, such as `deployment-controller`.
     const NAME: &'static str;
-    /// Number of keys that it reconciles in parallel.
+    /// Number of keys that are reconciled in parallel.
     const WORKERS: usize = 1;
 
-    /// Returns the kept kinds that `observe` reads. Nothing is decided before their caches are as far as the others.
+    /// Returns the schema-defined kinds that [`Self::observe`] reads. Reconciliation starts only after their caches
+    /// have caught up with the typed caches.
     fn kept(&self) -> Vec<Kind> {
         Vec::new()
     }
@@ -41,18 +42,19 @@ pub trait Controller: Send + Sync + 'static {
     /// Returns the keys that a change affects.
     fn keys(&self, change: &ObjectChange, caches: &Caches) -> Vec<Key>;
 
-    /// Returns all existing keys, to reconcile at the start and after missed changes.
+    /// Returns all existing keys. They are reconciled at startup and after missed changes.
     fn all_keys(&self, caches: &Caches) -> Vec<Key>;
 
-    /// Asks the apiservers for what no cache shows, before `observe` collects it.
+    /// Fetches state that is not cached from the apiservers. Runs before [`Self::observe`].
     fn prepare(&self, _: &Caches, _: &Key, _: &Client) -> impl Future<Output = ()> + Send {
         std::future::ready(())
     }
 
-    /// Collects the state of a key; `None` if there is nothing to do. `failure` is the error of the last attempt.
+    /// Collects the state of a key, or returns `None` if there is nothing to do. `failure` is the error of the previous
+    /// reconciliation.
     fn observe(&self, caches: &Caches, key: &Key, failure: Option<&str>) -> Option<Self::Observed>;
 
-    /// Decides what to do about the observed state.
+    /// Plans the actions for the observed state.
     fn plan(&self, observed: Self::Observed, now: Timestamp) -> Plan;
 }
 
@@ -93,15 +95,16 @@ struct Running<C> {
 struct Memory {
     written: Written,
     failure: Option<String>,
-    /// Kinds with a write whose outcome is unknown.
+    /// The kinds that have a write with an unknown outcome.
     uncertain: BTreeSet<CachedKind>,
 }
 
 impl<C: Controller> Running<C> {
-    /// Turns changes into keys. After missed changes, queues all keys.
+    /// Turns changes into queued keys. Queues all keys after missed changes.
     async fn listen(self: Arc<Self>) {
-        // The typed caches show all that earlier leaders have written; those of the kept kinds may lag behind them. The
-        // least of them is enough: Leases change all the time, and a quiet cache follows them seconds later.
+        // The typed caches contain all writes of previous leaders, but the schema-defined caches may lag behind.
+        // Waiting for the lowest typed revision is enough. The highest would add seconds, because Leases change
+        // constantly and an idle cache catches up late.
         let revision = CachedKind::ALL.iter().map(|kind| self.caches.reached(*kind)).min().unwrap_or_default();
         for kind in self.controller.kept() {
             self.caches.wait_for(CachedKind::Untyped(kind), revision).await;
@@ -114,11 +117,11 @@ impl<C: Controller> Running<C> {
                     self.controller.keys(&change, &self.caches).into_iter().for_each(|key| self.queue.add(key));
                 }
                 Err(RecvError::Lagged(_)) => {
-                    // The changes that wait say nothing that a look at everything does not show.
+                    // Drop the buffered changes, because the full resync covers them.
                     changes = self.caches.changes();
                     let start = Instant::now();
                     self.add_all();
-                    // Otherwise looking at everything could be what makes it lag.
+                    // Pause so that repeated resyncs do not themselves cause the lag.
                     tokio::time::sleep(start.elapsed().saturating_mul(REST_AFTER_ALL)).await;
                 }
                 Err(RecvError::Closed) => return,
@@ -138,11 +141,11 @@ impl<C: Controller> Running<C> {
         }
     }
 
-    /// Observes, plans and acts once. Returns how it went, and how long the key must rest.
+    /// Reconciles a key once. Returns the outcome and the key's cooldown.
     async fn reconcile(&self, key: &Key) -> (Attempt, Duration) {
         let Ok(failure) = self.catch_up(key).await else { return (Attempt::Failed, Duration::ZERO) };
         self.controller.prepare(&self.caches, key, self.executor.client()).await;
-        // Before it looks: what comes meanwhile may be in the plan or not.
+        // Read the cache revisions before observing, so that they are a lower bound on what the plan saw.
         let shown = self.caches.shown();
         let observed = self.controller.observe(&self.caches, key, failure.as_deref());
         let Some(observed) = observed else { return (Attempt::Succeeded, Duration::ZERO) };
@@ -155,19 +158,19 @@ impl<C: Controller> Running<C> {
         (attempt, plan.rest)
     }
 
-    /// Waits until the caches show all earlier writes for the key: no decision uses state older than the controller's
-    /// own last write. Returns the error of the last attempt, if it failed.
+    /// Waits until the caches contain all previous writes for the key, so that no plan uses state older than the
+    /// controller's own last write. Returns the error of the previous reconciliation, if it failed.
     async fn catch_up(&self, key: &Key) -> Result<Option<String>, Error> {
         let mut memory = self.remembered(key);
         if Mutant::StaleReads.is_on() {
             return Ok(memory.failure);
         }
         if !memory.uncertain.is_empty() {
-            // A write without a reply may have been applied: wait for everything up to the current revision.
+            // A write that got no response may have been applied, so wait for the store's current revision.
             match self.executor.revision().await {
                 Ok(revision) => memory.written.extend(memory.uncertain.iter().map(|kind| (*kind, revision))),
                 Err(error) => {
-                    tracing::debug!(controller = C::NAME, %key, %error, "could not get the revision of earlier writes");
+                    tracing::debug!(controller = C::NAME, %key, %error, "failed to get the current revision after an uncertain write");
                     self.remember(key, memory);
                     return Err(error);
                 }
@@ -180,17 +183,17 @@ impl<C: Controller> Running<C> {
     }
 
     async fn act(&self, key: &Key, actions: Vec<Action>, shown: Shown) -> Attempt {
-        tracing::debug!(controller = C::NAME, %key, actions = actions.len(), "acting");
+        tracing::debug!(controller = C::NAME, %key, actions = actions.len(), "executing plan");
         let mut kinds = BTreeSet::new();
         actions.iter().for_each(|action| action.collect_kinds(&mut kinds));
         let mut written = Written::new();
         let result = self.executor.shown(shown).perform(actions, &mut written).await;
         let uncertain = match &result {
-            // No decision reads the other kinds: there is no cache to wait for.
+            // Uncached kinds are never read, so there is nothing to wait for.
             Err(error) if !is_definite(error) => kinds.into_iter().filter_map(CachedKind::of).collect(),
             Err(_) | Ok(()) => BTreeSet::new(),
         };
-        // A conflict with another writer is no failure to report: it is only retried.
+        // A conflict with another writer is retried without being reported as a failure.
         let failed = result.as_ref().err().filter(|error| !error.is(Reason::Conflict));
         let failure = failed.map(ToString::to_string);
         if let Some(failure) = &failure {
@@ -211,7 +214,7 @@ impl<C: Controller> Running<C> {
     }
 }
 
-/// Whether a failed write is known not to have been applied.
+/// Returns whether a failed write is known not to have been applied.
 fn is_definite(error: &Error) -> bool {
     use Reason::{
         AlreadyExists, BadRequest, Conflict, Forbidden, Invalid, MethodNotAllowed, NotFound, TooManyRequests,
@@ -232,7 +235,7 @@ fn is_definite(error: &Error) -> bool {
 }
 
 impl ObjectChange {
-    /// Iterates over the metadata before and after the change, as far as each exists.
+    /// Iterates over the old and the new metadata, skipping whichever is absent.
     pub fn both(&self) -> impl Iterator<Item = &ObjectMeta> {
         self.old.as_deref().into_iter().chain(self.new.as_deref())
     }
@@ -243,7 +246,7 @@ mod tests {
     use super::*;
     use squall_api::core::v1::Pod;
 
-    /// Asserts that the cache shows its own pod.
+    /// A controller that asserts that the cache contains the pod that it wrote.
     struct Counting;
 
     impl Controller for Counting {
@@ -259,7 +262,7 @@ mod tests {
         }
 
         fn observe(&self, caches: &Caches, _: &Key, _: Option<&str>) -> Option<()> {
-            assert_eq!(caches.pods.all().len(), 1, "the cache does not show our own pod yet");
+            assert_eq!(caches.pods.all().len(), 1, "the cache does not contain the written pod yet");
             None
         }
 
@@ -268,7 +271,8 @@ mod tests {
         }
     }
 
-    /// Kubernetes 129795, cluster-api 13649: a controller whose watch lagged behind its writes created objects twice.
+    /// Kubernetes issue 129795 and cluster-api issue 13649: a controller whose watch lagged behind its writes created
+    /// objects twice.
     #[tokio::test(start_paused = true)]
     async fn nothing_is_decided_before_the_cache_shows_the_last_write() {
         let client =
@@ -288,7 +292,7 @@ mod tests {
         let reconciling = running.reconcile(&key);
         tokio::pin!(reconciling);
         let minutes = Duration::from_secs(600);
-        assert!(tokio::time::timeout(minutes, &mut reconciling).await.is_err(), "it must never stop waiting");
+        assert!(tokio::time::timeout(minutes, &mut reconciling).await.is_err(), "the wait must not time out");
         let mut pod = Pod::default();
         pod.metadata.name = "kubia-1".to_owned();
         caches.pods.show(pod, 10);

@@ -1,4 +1,4 @@
-//! The caches of the kinds that users have defined come and go with the definitions.
+//! Starts and stops the caches of custom resources as their definitions are created and deleted.
 
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -13,10 +13,10 @@ use tokio::task::{AbortHandle, JoinSet};
 
 use super::caches::{CachedKind, Caches};
 
-/// How long a watch waits that an apiserver has refused: it may not know the kind yet.
+/// Delay before retrying a rejected watch. The apiserver may not know the kind yet.
 const PAUSE: Duration = Duration::from_millis(500);
 
-/// Returns the kinds of a definition that can be used, one for each version.
+/// Returns the kinds that a definition serves, one for each version.
 pub fn served(definition: &CustomResourceDefinition) -> Vec<CustomKind> {
     let spec = &definition.spec;
     let kind = |version: &str| {
@@ -29,14 +29,14 @@ pub fn served(definition: &CustomResourceDefinition) -> Vec<CustomKind> {
             is_namespaced: spec.scope == "Namespaced",
         })
     };
-    // Without the service that converts, an apiserver serves the version in which objects are stored.
+    // Conversion webhooks are not called, so the apiserver serves only the storage version of such a definition.
     let is_alone = spec.conversion.as_ref().is_some_and(|conversion| conversion.strategy == "Webhook");
     let usable = spec.versions.iter().filter(|version| version.served && (version.storage || !is_alone));
     usable.filter_map(|version| kind(&version.name)).collect()
 }
 
 impl Caches {
-    /// Watches the objects of every kind that users have defined, for as long as it is defined. Never returns.
+    /// Watches each custom resource for as long as it is defined. Never returns.
     pub(super) async fn follow_customs(&self, client: &Client) -> Error {
         let mut changes = self.changes();
         let mut tasks = JoinSet::new();
@@ -48,18 +48,18 @@ impl Caches {
                     Ok(change) if change.kind == CachedKind::CustomResourceDefinition => break,
                     Ok(_) => {}
                     Err(RecvError::Lagged(_)) => break,
-                    // The sender is in this very value.
+                    // Unreachable, because `self` holds the sender.
                     Err(RecvError::Closed) => return std::future::pending().await,
                 }
             }
         }
     }
 
-    /// Starts the watches of new kinds, and ends those of kinds that are gone.
+    /// Starts watches for new kinds, and stops the watches of deleted kinds.
     fn adjust(&self, client: &Client, tasks: &mut JoinSet<()>, running: &mut BTreeMap<Kind, AbortHandle>) {
         let definitions = self.definitions.all();
         let established = definitions.iter().filter(|definition| has_condition(definition, "Established"));
-        // A version that is watched already stays the one, as long as it is served.
+        // Keep watching the same version for as long as it is served.
         let wanted: Vec<Kind> = established
             .filter_map(|definition| {
                 let kinds: Vec<Kind> = served(definition).into_iter().map(Kind::Custom).collect();
@@ -83,18 +83,18 @@ impl Caches {
                 let task = async move {
                     loop {
                         let error = caches.follow_one(CachedKind::Untyped(kind), &cache, &client).await;
-                        tracing::debug!(kind = kind.info().kind, %error, "the watch of a custom kind was refused");
+                        tracing::debug!(kind = kind.info().kind, %error, "the apiserver rejected the watch of a custom resource");
                         tokio::time::sleep(PAUSE).await;
                     }
                 };
                 place.insert(tasks.spawn(task));
             }
         }
-        // Ended tasks take no room.
+        // Reap finished tasks.
         while tasks.try_join_next().is_some() {}
     }
 
-    /// Returns the cached kind of an owner.
+    /// Returns the cached kind for an `apiVersion` and `kind`, such as those in an owner reference.
     #[must_use]
     pub fn kind_of(&self, api_version: &str, kind: &str) -> Option<CachedKind> {
         let built_in = Kind::of_manifest(api_version, kind).map(Kind::stored).and_then(CachedKind::of);

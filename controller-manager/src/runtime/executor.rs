@@ -1,4 +1,5 @@
-//! Performs the actions of a plan and returns the revisions written, so that the next plan uses no older state.
+//! Performs the actions of a plan and tracks the revisions that they write, so that the next plan does not use older
+//! state.
 
 use std::collections::HashMap;
 
@@ -15,7 +16,7 @@ use squall_client::{Api, Client, DeleteRequest, Error, Reason, Reply, ResourceRe
 use super::action::Action;
 use super::caches::{CachedKind, METADATA_ONLY};
 
-/// The owner of the number of replicas that a controller sets (Kubernetes: the user agent).
+/// The field manager for replica counts that a controller sets (Kubernetes: the user agent).
 const MANAGER: &str = "kube-controller-manager";
 
 /// The highest revision written, by kind.
@@ -29,25 +30,25 @@ pub struct Executor {
 }
 
 impl Executor {
-    /// Creates an executor on a client whose writes are fenced.
+    /// Creates an executor. The client's writes should be fenced by the leader Lease.
     #[must_use]
     pub fn new(client: Client, recorder: Recorder) -> Self {
         Self { client, recorder }
     }
 
-    /// Returns the same executor, whose writes say how far the caches were when they were decided.
+    /// Returns an executor whose writes carry the cache revisions that the plan was based on.
     #[must_use]
     pub fn shown(&self, shown: Shown) -> Self {
         Self { client: self.client.shown(shown), ..self.clone() }
     }
 
-    /// Returns the client that it writes through.
+    /// Returns the executor's client.
     #[must_use]
     pub fn client(&self) -> &Client {
         &self.client
     }
 
-    /// Returns the current revision of the store: no earlier write is newer.
+    /// Returns the current revision of the store, which is at least that of any previous write.
     pub async fn revision(&self) -> Result<u64, Error> {
         let namespaces = ResourceRef::collection(Kind::Namespace, "");
         let (revision, _) = self.client.list(&namespaces, "", "metadata.name=default", "").await?;
@@ -92,7 +93,7 @@ impl Executor {
         .boxed()
     }
 
-    /// Performs one, two, four, eight, … actions at a time, as long as all succeed.
+    /// Performs the actions in batches of 1, 2, 4, 8 and so on, until a batch fails.
     async fn slow_start(&self, actions: Vec<Action>, written: &mut Written) -> Result<(), Error> {
         let mut rest = actions.into_iter().peekable();
         let mut size = 1;
@@ -216,7 +217,8 @@ impl Executor {
         reply.map(Some)
     }
 
-    /// Writes a changed object of a cache, if it is still the stored one. What the cache has left out stays as it is.
+    /// Updates an object that was read from a cache, unless it has changed since. Fields that the cache strips are
+    /// preserved.
     async fn update(&self, resource: &ResourceRef, object: &Object) -> Result<Reply, Error> {
         let is_pod = object.kind() == Kind::Pod;
         if !is_pod && !METADATA_ONLY.contains(&object.kind()) {
@@ -227,7 +229,8 @@ impl Executor {
             .map(|field| (field.to_owned(), whole["metadata"][field].clone()));
         let mut patch = json!({"metadata": Map::from_iter(changed)});
         if is_pod {
-            // A StatefulSet tries to correct them, and is refused as in Kubernetes.
+            // The StatefulSet controller tries to correct a pod's volumes. As in Kubernetes, the apiserver rejects
+            // that.
             patch["spec"] = json!({"volumes": whole["spec"]["volumes"]});
         }
         self.client.patch(resource, &patch, Default::default()).await
@@ -255,7 +258,7 @@ impl Executor {
 
     async fn delete(&self, resource: &ResourceRef, uid: String, how: DeleteRequest) -> Result<Option<Reply>, Error> {
         match self.client.delete(resource, DeleteRequest { precondition_uid: uid, ..how }).await {
-            // No object, or another one, has this name: the object to delete is already gone.
+            // The name is unused or belongs to a different object, so the target is already deleted.
             Err(error) if error.is(Reason::NotFound) || error.is(Reason::Conflict) => Ok(None),
             other => other.map(Some),
         }
@@ -263,7 +266,7 @@ impl Executor {
 }
 
 fn note(reply: &Reply, written: &mut Written) -> Result<(), Error> {
-    // No decision reads the other kinds: there is no cache to wait for.
+    // Uncached kinds are never read, so there is nothing to wait for.
     if let Some(kind) = Kind::of_type_url(&reply.object.type_url).and_then(CachedKind::of) {
         reached(written, kind, reply.revision()?);
     }

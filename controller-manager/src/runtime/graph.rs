@@ -8,13 +8,13 @@ use squall_api::metav1::v1::ObjectMeta;
 
 use super::caches::CachedKind;
 
-/// Number of deleted objects to remember, so that their dependents are recognized as garbage at once.
+/// Number of deleted UIDs to remember, so that their dependents are recognized as garbage immediately.
 const REMEMBERED: usize = 65_536;
 
 /// Kind, namespace and name of an object.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ObjectRef {
-    /// Its kind.
+    /// The object's kind.
     pub kind: CachedKind,
     /// Empty for cluster-scoped objects.
     pub namespace: String,
@@ -23,21 +23,21 @@ pub struct ObjectRef {
 }
 
 impl ObjectRef {
-    /// Returns the object of the object with this metadata.
+    /// Returns a reference to the object with this metadata.
     #[must_use]
     pub fn of(kind: CachedKind, meta: &ObjectMeta) -> Self {
         Self { kind, namespace: meta.namespace.clone(), name: meta.name.clone() }
     }
 }
 
-/// The known state of an owner.
+/// What the graph knows about a UID.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Known {
-    /// It exists at this object.
+    /// The object exists, with this kind and name.
     At(ObjectRef),
-    /// It existed and was deleted.
+    /// The object was deleted.
     Gone,
-    /// It has never been seen: it is gone, or the caches lag behind.
+    /// The object has never been observed. Either it was deleted, or the caches lag behind.
     Unseen,
 }
 
@@ -50,10 +50,10 @@ pub struct Graph {
 #[derive(Debug, Default)]
 struct State {
     alive: HashMap<String, ObjectRef>,
-    /// The dependents by the uid of their owner, whether or not the owner exists.
+    /// Dependents by the UID of their owner, whether or not the owner exists.
     dependents: HashMap<String, BTreeSet<ObjectRef>>,
     gone: HashSet<String>,
-    /// The uids in `gone`, oldest first.
+    /// The UIDs in `deleted`, oldest first.
     gone_in_order: VecDeque<String>,
 }
 
@@ -86,7 +86,7 @@ impl Graph {
         }
     }
 
-    /// Forgets an object of a kind that is no longer cached: nobody knows whether it exists.
+    /// Removes an object whose kind is no longer cached. Its existence becomes unknown.
     pub fn forget(&self, kind: CachedKind, meta: &ObjectMeta) {
         let mut state = self.state();
         let object = ObjectRef::of(kind, meta);
@@ -96,7 +96,7 @@ impl Graph {
         state.alive.remove(&meta.uid);
     }
 
-    /// Looks up the object with this uid.
+    /// Looks up the object with this UID.
     #[must_use]
     pub fn find(&self, uid: &str) -> Known {
         let state = self.state();
@@ -107,7 +107,7 @@ impl Graph {
         }
     }
 
-    /// The objects that name this uid as one of their owners.
+    /// Returns the objects that reference this UID as an owner.
     #[must_use]
     pub fn dependents(&self, uid: &str) -> Vec<ObjectRef> {
         self.state().dependents.get(uid).into_iter().flatten().cloned().collect()

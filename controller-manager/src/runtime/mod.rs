@@ -1,7 +1,7 @@
-//! The machinery that all controllers share: the caches they read, the work queue, and the executor of their plans.
+//! The runtime that all controllers share: the caches, the work queue, and the executor that performs their plans.
 //!
-//! A controller is a pure function between caches and executor: it observes the caches and plans, and the executor
-//! acts. It never reconciles an object before the caches show its own last write.
+//! A controller observes the caches and returns a plan, without side effects. The runtime never reconciles a key before
+//! the caches contain the controller's last write for that key.
 
 mod action;
 mod caches;

@@ -7,16 +7,16 @@ use squall_api::{Object, meta};
 
 use super::action::Action;
 
-/// The decision of an owner about an object.
+/// What an owner should do with an object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Claim {
-    /// The owner neither controls nor adopts it.
+    /// The owner neither controls nor adopts the object.
     Ignore,
-    /// The owner controls it.
+    /// The owner controls the object and keeps it.
     Keep,
-    /// It has no controller, and the owner selects it.
+    /// The object has no controller and matches the owner's selector.
     Adopt,
-    /// The owner controls it, but no longer selects it.
+    /// The owner controls the object, but its selector no longer matches.
     Release,
 }
 
@@ -35,7 +35,7 @@ pub fn claim(owner: &ObjectMeta, selector: &Selector, object: &ObjectMeta) -> Cl
     }
 }
 
-/// Returns the action that carries out a claim, if one is needed.
+/// Returns the action that adopts or releases the object, if the claim requires one.
 #[must_use]
 pub fn settle<O: OneKind, K: Meta + Clone>(claim: Claim, owner: &O, object: &K) -> Option<Action>
 where

@@ -1,4 +1,5 @@
-//! The work queue: holds each key once, never gives a key to two workers, and retries failures with growing backoff.
+//! The work queue. It deduplicates keys, never gives a key to two workers at once, and retries failures with
+//! exponential backoff.
 
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::fmt::{self, Display};
@@ -19,7 +20,7 @@ const LONGEST_WAIT: Duration = Duration::from_secs(10);
 pub struct Key {
     /// Empty for cluster-scoped objects.
     pub namespace: String,
-    /// Name of the object; the garbage collector puts the kind before it.
+    /// Name of the object. The garbage collector prefixes it with the kind.
     pub name: String,
 }
 
@@ -36,12 +37,12 @@ impl Display for Key {
     }
 }
 
-/// How the handling of a key ended.
+/// The outcome of reconciling a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Attempt {
-    /// There was nothing to do, or all of it was done.
+    /// The reconciliation succeeded or had nothing to do.
     Succeeded,
-    /// It is to be tried again.
+    /// The reconciliation failed and must be retried.
     Failed,
 }
 
@@ -56,15 +57,15 @@ pub struct Queue {
 struct State {
     ready: VecDeque<Key>,
     queued: HashSet<Key>,
-    /// Keys that a worker is handling.
+    /// Keys that a worker is processing.
     busy: HashSet<Key>,
-    /// Busy keys that were added again meanwhile.
+    /// Keys that were added again while they were being processed.
     again: HashSet<Key>,
     waiting: BTreeSet<(Instant, Key)>,
     /// When each waiting key is due: the earliest of the requested times.
     due: HashMap<Key, Instant>,
     failures: HashMap<Key, u32>,
-    /// Keys that must not be handed out before this time.
+    /// The end of each key's cooldown. A key is not handed out before then.
     resting: HashMap<Key, Instant>,
 }
 
@@ -85,7 +86,7 @@ impl State {
         }
     }
 
-    /// Schedules a key for this time, unless it is already due earlier: each key waits once.
+    /// Schedules a key for this time, unless it is already scheduled earlier.
     fn wait(&mut self, key: Key, at: Instant) {
         match self.due.get(&key) {
             Some(due) if *due <= at => return,
@@ -113,13 +114,13 @@ impl Queue {
         self.state.lock()
     }
 
-    /// Queues a key, to be handed out as soon as it is neither busy nor resting.
+    /// Queues a key. It is handed out once it is neither being processed nor in its cooldown.
     pub fn add(&self, key: Key) {
         let mut state = self.state();
         let waiting = |state: &State| (state.ready.len(), state.waiting.first().map(|(due, _)| *due));
         let before = waiting(&state);
         state.add(key);
-        // Most changes are of a key that waits already.
+        // Most changes affect a key that is already queued, so avoid needless wakeups.
         if waiting(&state) != before {
             self.more.notify_one();
         }
@@ -131,7 +132,7 @@ impl Queue {
         self.more.notify_one();
     }
 
-    /// Waits for the next key. The caller must call `done` after handling it.
+    /// Waits for the next key. The caller must call [`Self::done`] after processing it.
     pub async fn next(&self) -> Key {
         loop {
             let due = {
@@ -156,7 +157,8 @@ impl Queue {
         }
     }
 
-    /// Marks a key as handled. After a failure, queues it again with backoff. It does not return within `rest`.
+    /// Marks a key as processed, and requeues it with backoff after a failure. The key is not handed out again within
+    /// `cooldown`.
     pub fn done(&self, key: Key, attempt: Attempt, rest: Duration) {
         let mut state = self.state();
         state.busy.remove(&key);

@@ -1,5 +1,4 @@
-//! The caches of the kinds without types of their own: of those that are described by data, and of those that users
-//! have defined.
+//! The caches of the kinds without generated types: schema-defined kinds and custom resources.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -37,12 +36,12 @@ impl TryFrom<Object> for Untyped {
     }
 }
 
-/// The caches by kind. That of a custom kind holds the objects in one of its versions. Clones share them.
+/// The untyped caches, by kind. A custom resource is cached in one of its versions. Clones share the same caches.
 #[derive(Clone)]
 pub struct UntypedCaches(Arc<RwLock<BTreeMap<Kind, Cache<Untyped>>>>);
 
 impl UntypedCaches {
-    /// Creates an empty cache for each kept kind.
+    /// Creates an empty cache for each schema-defined kind.
     pub(super) fn new() -> Self {
         let caches = kept().map(|kind| (kind, Cache::new())).collect();
         Self(Arc::new(RwLock::new(caches)))
@@ -74,7 +73,7 @@ impl UntypedCaches {
         self.read().keys().copied().collect()
     }
 
-    /// Returns the cached kind of a manifest, whichever of its versions the manifest names.
+    /// Returns the cached kind for an `apiVersion` and `kind`, ignoring the version.
     #[must_use]
     pub fn of_manifest(&self, api_version: &str, kind: &str) -> Option<Kind> {
         let group = api_version.split_once('/')?.0;
@@ -83,28 +82,28 @@ impl UntypedCaches {
 }
 
 impl Caches {
-    /// Returns an object of a kept kind by its type.
+    /// Returns an object of a schema-defined kind, converted to `K`.
     #[must_use]
     pub fn kept<K: OneKind + TryFrom<Object>>(&self, namespace: &str, name: &str) -> Option<K> {
         typed(&self.untyped.cache(K::kind())?.get(namespace, name)?)
     }
 
-    /// Returns the objects of a kept kind in a namespace by their type, sorted by name.
+    /// Returns the objects of a schema-defined kind in a namespace, converted to `K` and sorted by name.
     #[must_use]
     pub fn kept_in<K: OneKind + TryFrom<Object>>(&self, namespace: &str) -> Vec<K> {
         let cache = self.untyped.cache(K::kind());
         cache.map(|cache| cache.in_namespace(namespace)).unwrap_or_default().iter().filter_map(typed).collect()
     }
 
-    /// Returns the objects of a kept kind that an owner controls by their type; with an empty uid, those without a
-    /// controller.
+    /// Returns the objects of a schema-defined kind that the owner with `uid` controls, converted to `K`. An empty UID
+    /// selects the objects without a controller.
     #[must_use]
     pub fn kept_by<K: OneKind + TryFrom<Object>>(&self, uid: &str) -> Vec<K> {
         let cache = self.untyped.cache(K::kind());
         cache.map(|cache| cache.controlled_by(uid)).unwrap_or_default().iter().filter_map(typed).collect()
     }
 
-    /// Returns the keys of all objects of a kept kind.
+    /// Returns the keys of all objects of a schema-defined kind.
     #[must_use]
     pub fn kept_keys(&self, kind: Kind) -> Vec<Key> {
         let key = |object: &Arc<Untyped>| Key::new(&object.meta().namespace, &object.meta().name);
@@ -121,8 +120,8 @@ fn kept() -> impl Iterator<Item = Kind> {
 }
 
 impl Caches {
-    /// Watches the objects of the kept kinds, once all typed caches are complete: no controller waits for these at its
-    /// start. Returns only on an error that a retry cannot fix.
+    /// Watches the schema-defined kinds. The watches start after all typed caches have synced, so that they do not
+    /// delay startup. Returns only on an error that a retry cannot fix.
     pub(super) async fn follow_kept(&self, client: &Client) -> Error {
         self.complete().await;
         let follow = |kind| async move {

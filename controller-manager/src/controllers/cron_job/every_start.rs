@@ -1,21 +1,21 @@
-//! Every small life of a CronJob: a controller that looks at any moments, though its clock jumps, and dies after any of its
-//! writes. No start has two Jobs, and none is forgotten.
+//! Exhaustive test of short CronJob histories. The controller reconciles at arbitrary times, its clock can jump, and it
+//! can crash after any write. Every scheduled time must get exactly one Job.
 
 use std::collections::BTreeSet;
 
 use super::world::World;
 
-/// The moments of a look, in half minutes after the creation.
+/// The possible reconcile times, in half minutes after the CronJob's creation.
 const MOMENTS: [i64; 6] = [1, 2, 3, 4, 5, 9];
 const LOOKS: usize = 3;
 
-/// A life so far.
+/// The state after a sequence of reconciliations.
 #[derive(Clone)]
 struct Life {
     world: World,
     /// The latest time that the clock has shown.
     furthest: i64,
-    /// Whether Jobs end at once, and are deleted then.
+    /// Whether Jobs finish immediately and are then deleted.
     is_short: bool,
 }
 
@@ -23,7 +23,7 @@ impl Life {
     fn check(&self, now: i64, every: i64, died: bool) {
         let created = &self.world.created;
         let numbers: BTreeSet<i64> = created.iter().map(|name| name["tick-".len()..].parse().unwrap()).collect();
-        assert_eq!(numbers.len(), created.len(), "a start has two jobs: {created:?}");
+        assert_eq!(numbers.len(), created.len(), "a scheduled time has two jobs: {created:?}");
         let is_start = |number: &i64| number % every == 0 && *number > 0 && number * 60 <= self.furthest;
         assert!(numbers.iter().all(is_start), "{created:?} until {}", self.furthest);
         let due = now / 60 / every * every;
@@ -32,7 +32,7 @@ impl Life {
         }
     }
 
-    /// Continues with every look that can come next. Returns the number of looks.
+    /// Explores every possible next reconciliation, up to `depth` levels. Returns the number of reconciliations run.
     fn go_on(&self, every: i64, looks: usize) -> usize {
         let mut count = 0;
         for now in MOMENTS.map(|moment| moment * 30) {

@@ -1,4 +1,4 @@
-//! The Jobs of a CronJob: how one is made, named and deleted, and which start it was made for.
+//! Builds, names and deletes the Jobs of a CronJob, and maps a Job back to its scheduled time.
 
 use jiff::Timestamp;
 use jiff::tz::{TimeZone, TimeZoneDatabase};
@@ -10,20 +10,20 @@ use squall_api::metav1::v1::ObjectMeta;
 
 use crate::runtime::Action;
 
-/// The annotation with the time that a Job was made for.
+/// The annotation that holds a Job's scheduled time.
 const SCHEDULED: &str = "batch.kubernetes.io/cronjob-scheduled-timestamp";
 
-/// Returns the name of the Job of a start. As it is always the same, a start cannot have two Jobs.
+/// Returns the name of the Job for a scheduled time. The name is deterministic, which prevents duplicate Jobs.
 pub fn name_of(cron_job: &CronJob, start: Timestamp) -> String {
     format!("{}-{}", cron_job.metadata.name, minute(start))
 }
 
-/// Returns the number of minutes since 1970, which is in the names of Jobs.
+/// Returns the minutes since the Unix epoch, which Job names use as a suffix.
 pub fn minute(start: Timestamp) -> i64 {
     start.as_second().div_euclid(60)
 }
 
-/// Makes the Job of a start.
+/// Builds the Job for a scheduled time.
 pub fn of_start(cron_job: &CronJob, start: Timestamp) -> Job {
     let template = &cron_job.spec.job_template;
     let mut job = Job { spec: template.spec.clone(), ..Job::default() };
@@ -40,20 +40,20 @@ pub fn of_start(cron_job: &CronJob, start: Timestamp) -> Job {
     job
 }
 
-/// Writes a time as Go does (RFC 3339).
+/// Formats a time as RFC 3339, as Go does.
 fn written(time: Timestamp, zone: TimeZone) -> String {
     let text = time.to_zoned_datetime(zone).strftime("%Y-%m-%dT%H:%M:%S%:z").to_string();
     text.strip_suffix("+00:00").map(|text| format!("{text}Z")).unwrap_or(text)
 }
 
-/// Returns the start that the CronJob of this name made a Job for; `None` if somebody else made it.
+/// Returns the scheduled time of a Job, or `None` if the named CronJob did not create the Job.
 pub fn start_of(job: &ObjectMeta, cron_job: &str) -> Option<Timestamp> {
     let start: Timestamp = job.annotations.get(SCHEDULED)?.parse().ok()?;
     let number = job.name.strip_prefix(cron_job)?.strip_prefix('-')?;
     (number == minute(start).to_string()).then_some(start)
 }
 
-/// Returns the condition by which a Job has finished: `Complete` or `Failed`.
+/// Returns the `Complete` or `Failed` condition of a finished Job.
 pub fn finished(job: &Job) -> Option<&JobCondition> {
     let is_end = |condition: &&JobCondition| {
         matches!(condition.r#type.as_str(), "Complete" | "Failed") && condition.status == "True"
@@ -61,7 +61,7 @@ pub fn finished(job: &Job) -> Option<&JobCondition> {
     job.status.conditions.iter().find(is_end)
 }
 
-/// Deletes a Job with its pods.
+/// Returns the action that deletes a Job and its pods.
 pub fn delete(cron_job: &CronJob, job: &Job) -> Action {
     let name = &job.metadata.name;
     Action::WithEvent {
@@ -77,7 +77,7 @@ pub fn delete(cron_job: &CronJob, job: &Job) -> Action {
     }
 }
 
-/// Describes an event about a CronJob.
+/// Builds an event about a CronJob.
 pub fn happening(cron_job: &CronJob, event_type: EventType, reason: &'static str, message: String) -> Happening {
     Happening { object: ObjectId::of(cron_job), event_type, reason, message }
 }
@@ -101,7 +101,7 @@ mod tests {
             assert_eq!((job.name.as_str(), job.annotations[SCHEDULED].as_str()), ("tick-29453760", text));
             assert_eq!(start_of(&job, "tick"), Some(start));
             assert_eq!(start_of(&job, "ti"), None);
-            // Made by `kubectl create job --from`, from a Job of ours.
+            // A Job copied from a scheduled Job with `kubectl create job --from`.
             job.name = "by-hand".to_owned();
             assert_eq!(start_of(&job, "tick"), None);
         }

@@ -1,10 +1,10 @@
-//! The CronJob controller: starts a Job at each time of a schedule.
+//! The CronJob controller, which creates a Job at each scheduled time.
 //!
-//! `plan` decides what to start and which finished Jobs to delete, `status` notes what was started, `jobs` makes and names
-//! the Jobs, and `schedules` knows when a schedule was changed.
+//! `plan` decides which Job to start and which finished Jobs to delete. `status` computes the status, `jobs` builds and
+//! names the Jobs, and `schedules` tracks when a schedule changed.
 //!
-//! The time of a Job is read from the Job itself, never from memory: a controller that dies between creating a
-//! Job and noting it is followed by one that finds the Job.
+//! A Job's scheduled time is read from the Job itself, never from memory. If the controller crashes between creating a
+//! Job and updating the status, its successor still finds the Job.
 
 #[cfg(test)]
 mod every_start;
@@ -37,7 +37,7 @@ pub struct CronJobController {
 }
 
 impl CronJobController {
-    /// Creates a controller that has seen no schedule yet.
+    /// Creates a controller that has not observed any schedule.
     pub fn new(timing: Timing) -> Self {
         Self { timing, schedules: Schedules::default() }
     }
@@ -47,11 +47,11 @@ impl CronJobController {
 #[derive(Debug, Clone)]
 pub struct Observed {
     pub cron_job: CronJob,
-    /// The Jobs that it controls, sorted by name.
+    /// The Jobs that the CronJob controls, sorted by name.
     pub jobs: Vec<Job>,
-    /// The names of other Jobs in the namespace that begin as those of its own.
+    /// The names of other Jobs in the namespace that have this CronJob's name prefix.
     pub taken_names: Vec<String>,
-    /// When its schedule was changed, if we saw that.
+    /// When the schedule changed, if the controller observed the change.
     pub changed: Option<Timestamp>,
 }
 
@@ -88,7 +88,7 @@ impl Controller for CronJobController {
             self.schedules.forget(key);
             return None;
         };
-        // Nothing can be created in a namespace that ends, and all that is in it ends too.
+        // Nothing can be created in a terminating namespace, and its contents are being deleted anyway.
         let namespace = caches.namespaces.get("", &key.namespace);
         if namespace.is_some_and(|namespace| namespace.metadata.deletion_timestamp.is_some()) {
             return None;

@@ -1,4 +1,4 @@
-//! Plans the next actions for a CronJob: notes what has happened, deletes old Jobs, and starts the one that is due.
+//! Plans the next actions for a CronJob: updates the status, deletes old Jobs, and starts the Job that is due.
 
 use std::time::Duration;
 
@@ -14,9 +14,10 @@ use squall_process::faults::mutants::Mutant;
 use super::{Observed, jobs, status};
 use crate::runtime::{Action, Plan};
 
-/// From this number of missed starts on, a clock may be wrong.
+/// Missing more than this many scheduled times suggests clock skew.
 const MANY: usize = 100;
-/// The longest time in seconds without a look at the clock, which can jump while the wait goes by another one.
+/// Maximum time between reconciliations. Timers use the monotonic clock, so they do not notice a jump of the wall
+/// clock.
 const LOOK: i64 = 60;
 
 /// Decides what to do for a CronJob.
@@ -28,7 +29,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     if !is_over && let Some(schedule) = schedule(cron_job, &mut plan.actions) {
         Look { observed, schedule, timing, now }.start(&mut status, &mut plan);
     }
-    // The status records a start before the Job that shows it can be deleted.
+    // Record the scheduled time in the status before deleting the Job that proves it ran.
     if status != cron_job.status {
         actions.push(Action::UpdateStatus(Box::new(CronJob { status, ..cron_job.clone() }.into())));
     }
@@ -41,12 +42,12 @@ fn event(cron_job: &CronJob, event_type: EventType, reason: &'static str, messag
     Action::Record(jobs::happening(cron_job, event_type, reason, message))
 }
 
-/// Returns the last start that there was a Job for.
+/// Returns the last scheduled time for which a Job was created.
 fn noted(status: &CronJobStatus) -> Option<Time> {
     status.last_schedule_time.filter(|_| !Mutant::ForgetTimes.is_on())
 }
 
-/// Returns the schedule in its time zone. Reports one that cannot be read.
+/// Parses the schedule in its time zone. Records a warning event if either is invalid.
 fn schedule(cron_job: &CronJob, actions: &mut Vec<Action>) -> Option<Schedule> {
     let mut warn = |reason, message| actions.push(event(cron_job, Warning, reason, message));
     let text = &cron_job.spec.schedule;
@@ -60,7 +61,8 @@ fn schedule(cron_job: &CronJob, actions: &mut Vec<Action>) -> Option<Schedule> {
             }
         },
     };
-    // Kubernetes: only a CronJob from before this was refused can have it. It counts more than `timeZone`.
+    // As in Kubernetes, only a CronJob created before validation rejected `TZ` can have it in its schedule. It
+    // overrides `timeZone`.
     let has_own_zone = text.contains("TZ");
     if has_own_zone {
         let message = format!(
@@ -79,7 +81,7 @@ fn schedule(cron_job: &CronJob, actions: &mut Vec<Action>) -> Option<Schedule> {
     }
 }
 
-/// One look at the clock for a CronJob.
+/// The evaluation of a CronJob's schedule at one point in time.
 struct Look<'a> {
     observed: &'a Observed,
     schedule: Schedule,
@@ -88,13 +90,14 @@ struct Look<'a> {
 }
 
 impl Look<'_> {
-    /// Starts the Job that is due, and plans the next look. `status` is the one that the Jobs so far lead to.
+    /// Starts the Job that is due and schedules the next reconciliation. `status` is the status computed from the
+    /// existing Jobs.
     fn start(&self, status: &mut CronJobStatus, plan: &mut Plan) {
         let cron_job = &self.observed.cron_job;
         if Mutant::ForgetTimes.is_on() {
             status.last_schedule_time = None;
         }
-        // The last start, or the creation, is also what intervals (`@every 5m`) count from.
+        // Intervals (`@every 5m`) are also measured from the last scheduled time, or else from the creation time.
         let last = noted(status).unwrap_or(cron_job.metadata.creation_timestamp);
         let last = Timestamp::from_second(last.seconds).unwrap_or(Timestamp::MIN);
         let latest = self.schedule.latest(last, self.now);
@@ -120,7 +123,8 @@ impl Look<'_> {
         self.make(start, status, plan);
     }
 
-    /// Returns the time from which on a start still counts: after the deadline, and after the schedule was changed.
+    /// Returns the cutoff for missed runs. A scheduled time must be within the starting deadline and after the last
+    /// schedule change.
     fn earliest(&self) -> Timestamp {
         let deadline = self.observed.cron_job.spec.starting_deadline_seconds;
         let deadline = deadline.map(|seconds| self.now.checked_sub(self.timing.seconds(seconds)));
@@ -128,7 +132,8 @@ impl Look<'_> {
         earliest.max(self.observed.changed.unwrap_or(Timestamp::MIN))
     }
 
-    /// Whether there is, or was, a Job with the name of this start. Starts within one minute share their name.
+    /// Returns whether a Job with the name for this scheduled time exists or has existed. Times within the same minute
+    /// share a name.
     fn is_started(&self, start: Timestamp, status: &CronJobStatus) -> bool {
         let name = jobs::name_of(&self.observed.cron_job, start);
         let last = noted(status).map(|time| jobs::minute(time.timestamp()));
@@ -136,7 +141,7 @@ impl Look<'_> {
         last == Some(jobs::minute(start)) || exists || self.observed.taken_names.contains(&name)
     }
 
-    /// Makes the Job of a start, as far as the concurrency policy lets it.
+    /// Creates the Job for a scheduled time, if the concurrency policy allows it.
     fn make(&self, start: Timestamp, status: &mut CronJobStatus, plan: &mut Plan) {
         let cron_job = &self.observed.cron_job;
         match cron_job.spec.concurrency_policy.as_str() {
@@ -163,7 +168,7 @@ impl Look<'_> {
     }
 }
 
-/// Deletes the Jobs that were started first, of those that are beyond the limits.
+/// Deletes the oldest finished Jobs that exceed the history limits.
 pub fn forget(cron_job: &CronJob, all: &[Job]) -> Vec<Action> {
     let spec = &cron_job.spec;
     let limits = [("Complete", spec.successful_jobs_history_limit), ("Failed", spec.failed_jobs_history_limit)];
@@ -174,7 +179,7 @@ pub fn forget(cron_job: &CronJob, all: &[Job]) -> Vec<Action> {
 fn surplus<'a>(all: &'a [Job], end: &str, limit: i32) -> Vec<&'a Job> {
     let mut finished: Vec<&Job> =
         all.iter().filter(|job| jobs::finished(job).is_some_and(|condition| condition.r#type == end)).collect();
-    // Kubernetes: those that never started come last.
+    // As in Kubernetes, Jobs that never started sort last.
     let started = |job: &Job| job.status.start_time.map_or(Timestamp::MAX, |time| time.timestamp());
     finished.sort_by_key(|job| (started(job), job.metadata.name.clone()));
     finished.truncate(finished.len().saturating_sub(usize::try_from(limit).unwrap_or(0)));

@@ -1,6 +1,7 @@
-//! Remembers the schedules of CronJobs, and when each was changed.
+//! Tracks the schedule of each CronJob and when it last changed.
 //!
-//! Kubernetes 57853, 63371: a new schedule has times before it was given. They were not missed, and must not start a Job.
+//! A new schedule also matches times before the change. Those times were not missed and must not start a Job
+//! (Kubernetes issues 57853 and 63371).
 
 use std::collections::HashMap;
 
@@ -10,7 +11,7 @@ use squall_api::batch::v1::CronJob;
 
 use crate::runtime::Key;
 
-/// The last seen schedules.
+/// The last observed schedule of each CronJob.
 #[derive(Default)]
 pub struct Schedules {
     known: Mutex<HashMap<Key, Known>>,
@@ -25,7 +26,8 @@ struct Known {
 }
 
 impl Schedules {
-    /// Notes the schedule of a CronJob. Returns when it was changed; `None` if it is the one that we saw first.
+    /// Records the schedule of a CronJob. Returns when it last changed, or `None` if it has not changed since it was
+    /// first observed.
     pub fn look(&self, key: &Key, cron_job: &CronJob, now: Timestamp) -> Option<Timestamp> {
         let (uid, spec) = (&cron_job.metadata.uid, &cron_job.spec);
         let mut known = self.known.lock();
@@ -42,7 +44,7 @@ impl Schedules {
         changed
     }
 
-    /// Forgets a CronJob that is gone.
+    /// Removes the state of a deleted CronJob.
     pub fn forget(&self, key: &Key) {
         self.known.lock().remove(key);
     }
@@ -59,7 +61,7 @@ mod tests {
         let look = |cron_job: &CronJob, second| {
             schedules.look(&key, cron_job, Timestamp::from_second(second).unwrap()).map(Timestamp::as_second)
         };
-        assert_eq!(look(&cron_job, 1), None, "it may be older than we");
+        assert_eq!(look(&cron_job, 1), None, "the schedule may predate the controller");
         assert_eq!(look(&cron_job, 2), None);
         cron_job.spec.schedule = "@hourly".to_owned();
         assert_eq!(look(&cron_job, 3), Some(3));

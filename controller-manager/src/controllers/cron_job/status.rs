@@ -1,4 +1,4 @@
-//! The status of a CronJob, as it follows from its Jobs.
+//! Computes the status of a CronJob from its Jobs.
 
 use jiff::Timestamp;
 use squall_api::batch::v1::{CronJob, CronJobStatus, Job};
@@ -10,7 +10,7 @@ use squall_api::metav1::v1::Time;
 use super::jobs::{finished, happening, start_of};
 use crate::runtime::Action;
 
-/// Returns the status that the Jobs lead to, and the events about what is new in it.
+/// Returns the status computed from `jobs`, and the events that report what changed.
 pub fn noted(cron_job: &CronJob, jobs: &[Job]) -> (CronJobStatus, Vec<Action>) {
     let mut status = cron_job.status.clone();
     let mut events = Vec::new();
@@ -28,7 +28,7 @@ pub fn noted(cron_job: &CronJob, jobs: &[Job]) -> (CronJobStatus, Vec<Action>) {
                 let message = format!("Saw completed job: {name}, condition: {}", end.r#type);
                 tell(EventType::Normal, "SawCompletedJob", message);
             }
-            // It was replaced.
+            // The Job was replaced by a newer Job.
             (None, None) if job.metadata.deletion_timestamp.is_some() => {}
             (None, None) if start.is_some() => status.active.push(reference(job)),
             (None, None) => {

@@ -1,9 +1,9 @@
-//! Golden traces: the Jobs that a CronJob starts and deletes, minute by minute, and bugs that users of Kubernetes met.
+//! Golden traces of the Jobs that a CronJob creates and deletes, and regression tests for Kubernetes bugs.
 
 use super::world::{World, at};
 
-/// Runs a CronJob for some minutes, with a look every half minute. Its Jobs last so many seconds. Each entry is the
-/// minute and what happened to Jobs in it.
+/// Runs a CronJob for `minutes`, reconciling every 30 seconds. Each Job runs for `job_seconds`. Each trace entry is a
+/// minute and the Jobs created or deleted at that time.
 fn run(mut world: World, minutes: i64, lasts: i64, end: &str) -> String {
     let mut trace = Vec::new();
     for second in (0..=minutes * 60).step_by(30) {
@@ -22,12 +22,12 @@ fn run(mut world: World, minutes: i64, lasts: i64, end: &str) -> String {
 fn concurrency_policies_do_what_kubernetes_does() {
     for (schedule, policy, lasts, trace) in [
         ("* * * * *", "Allow", 150, "1:+1 2:+2 3:+3 4:+4 5:+5 6:+6"),
-        // A start that was missed for the Job before it comes when that one has ended.
+        // A run that was blocked by the previous Job starts when that Job finishes.
         ("* * * * *", "Forbid", 150, "1:+1 3.5:+3 6:+6"),
         ("* * * * *", "Replace", 150, "1:+1 2:-1+2 3:-2+3 4:-3+4 5:-4+5 6:-5+6"),
         ("*/2 * * * *", "Forbid", 30, "2:+2 4:+4 6:+6"),
         ("@every 90s", "Allow", 30, "1.5:+1 3:+3 4.5:+4 6:+6"),
-        // Kubernetes: a Job's name has its minute, so there is one a minute at most.
+        // As in Kubernetes, a Job's name contains its minute, so at most one Job starts per minute.
         ("@every 20s", "Allow", 600, "0.5:+0 1:+1 2:+2 3:+3 4:+4 5:+5 6:+6"),
     ] {
         assert_eq!(run(World::new(schedule, policy), 6, lasts, "Complete"), trace, "{schedule} {policy}");
@@ -72,7 +72,7 @@ fn nothing_starts_while_suspended_or_deleted() {
     world.cron_job.spec.suspend = Some(true);
     assert_eq!(world.settle(180), "");
     world.cron_job.spec.suspend = Some(false);
-    assert_eq!(world.settle(200), "+3", "the last missed one, at once");
+    assert_eq!(world.settle(200), "+3", "the last missed run starts immediately");
     world.cron_job.metadata.deletion_timestamp = Some(Default::default());
     assert_eq!(world.settle(300), "");
 }
@@ -84,7 +84,8 @@ fn a_deadline_ends_the_time_to_start() {
         ("*/2 * * * *", Some(10), 130, ""),
         ("*/2 * * * *", Some(0), 120, ""),
         ("*/2 * * * *", None, 239, "+2"),
-        // Kubernetes counts an interval from the deadline on, and never starts one that is longer.
+        // Kubernetes measures an interval from the deadline, so it never starts a Job if the interval is longer than
+        // the deadline.
         ("@every 2m", Some(10), 125, "+2"),
     ] {
         let mut world = World::new(schedule, "Allow");
@@ -93,7 +94,7 @@ fn a_deadline_ends_the_time_to_start() {
     }
 }
 
-/// Kubernetes 42649, 45825: after a hundred missed starts, a CronJob never started again.
+/// Kubernetes issues 42649 and 45825: after 100 missed starts, a CronJob never ran again.
 #[test]
 fn many_missed_starts_are_reported_and_the_last_one_comes() {
     let mut world = World::new("* * * * *", "Allow");
@@ -102,10 +103,10 @@ fn many_missed_starts_are_reported_and_the_last_one_comes() {
     assert_eq!(world.settle(102 * 60), "+102");
     let mut world = World::new("* * * * *", "Allow");
     world.cron_job.spec.starting_deadline_seconds = Some(600);
-    assert_eq!(world.settle(900 * 60), "+900", "most are over");
+    assert_eq!(world.settle(900 * 60), "+900", "most missed runs are past the deadline");
 }
 
-/// Kubernetes 57853, 63371: an edit of the schedule started a Job for a time before the edit.
+/// Kubernetes issues 57853 and 63371: editing the schedule started a Job for a time before the edit.
 #[test]
 fn a_new_schedule_has_no_missed_starts() {
     let mut world = World::new("0 1 * * *", "Allow");
@@ -120,7 +121,7 @@ fn a_new_schedule_has_no_missed_starts() {
 fn a_controller_that_died_is_followed_by_one_that_knows_its_job() {
     let mut world = World::new("* * * * *", "Forbid");
     assert_eq!(world.look(60, 1), ["+1"]);
-    assert!(world.active().is_empty(), "it died before it could note the job");
+    assert!(world.active().is_empty(), "the controller crashed before it recorded the job");
     assert_eq!(world.settle(120), "JobAlreadyActive JobAlreadyActive");
     assert_eq!(world.active(), ["1"]);
 }

@@ -1,4 +1,5 @@
-//! For tests: simulates a CronJob with its Jobs. Its controller looks when it is told to, and can die after any write.
+//! Test simulation of a CronJob and its Jobs. The test decides when the controller reconciles, and can crash it after
+//! any write.
 
 use jiff::Timestamp;
 use squall_api::batch::v1::{CronJob, Job, JobCondition};
@@ -8,12 +9,12 @@ use squall_process::Timing;
 use super::{Observed, plan};
 use crate::runtime::Action;
 
-/// A CronJob that was created at second 0, so that the Job of the third minute is `tick-3`.
+/// A CronJob created at second 0, so the Job for the third minute is named `tick-3`.
 #[derive(Clone)]
 pub struct World {
     pub cron_job: CronJob,
     pub jobs: Vec<Job>,
-    /// The names of all Jobs that ever were.
+    /// The names of all Jobs created so far, including deleted Jobs.
     pub created: Vec<String>,
     /// When the schedule was changed.
     pub changed: Option<Timestamp>,
@@ -36,8 +37,8 @@ impl World {
         Self { cron_job, jobs: Vec::new(), created: Vec::new(), changed: None }
     }
 
-    /// Looks until there is nothing more to write. Returns the Jobs that were created (`+3`) and deleted (`-2`), and the
-    /// reasons of other events.
+    /// Reconciles until nothing changes. Returns the Jobs that were created (`+3`) and deleted (`-2`), and the reasons
+    /// of other events.
     pub fn settle(&mut self, second: i64) -> String {
         let mut done = Vec::new();
         for _ in 0..9 {
@@ -47,10 +48,10 @@ impl World {
                 return done.join(" ");
             }
         }
-        unreachable!("does not settle: {done:?}");
+        unreachable!("the CronJob did not settle: {done:?}");
     }
 
-    /// Looks once, and dies after so many writes.
+    /// Reconciles once, and crashes after at most `max_writes` writes.
     pub fn look(&mut self, second: i64, writes: usize) -> Vec<String> {
         let (cron_job, jobs) = (self.cron_job.clone(), self.jobs.clone());
         let observed = Observed { cron_job, jobs, taken_names: Vec::new(), changed: self.changed };
@@ -99,7 +100,7 @@ impl World {
         }
     }
 
-    /// Ends the Jobs that have run for so many seconds.
+    /// Finishes the Jobs that have run for at least `job_seconds`.
     pub fn finish(&mut self, second: i64, lasts: i64, end: &str) {
         for job in self.jobs.iter_mut().filter(|job| job.status.conditions.is_empty()) {
             if job.status.start_time.unwrap().seconds + lasts > second {
@@ -112,7 +113,7 @@ impl World {
         }
     }
 
-    /// The numbers of the Jobs in the status.
+    /// Returns the name suffixes of the Jobs in `status.active`.
     pub fn active(&self) -> Vec<&str> {
         self.cron_job.status.active.iter().map(|active| active.name.trim_start_matches("tick-")).collect()
     }

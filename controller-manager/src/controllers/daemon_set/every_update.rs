@@ -1,8 +1,8 @@
-//! Every small update: each state that up to three nodes can be in, and all that follows from it.
+//! Exhaustive test of rolling updates, from every initial state of up to three nodes.
 //!
-//! A node may fit, have a taint of either effect, or be gone, and has any mix of old and new pods. From each such
-//! state, the pods on fitting nodes stay as available as the limits ask, and it ends with one new and available pod on
-//! each.
+//! A node is eligible, has a `NoSchedule` or `NoExecute` taint, or is deleted, and it has any mix of old and new pods.
+//! From each state, the update must respect the availability limits and end with one new, available pod on each
+//! eligible node.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::place::{Changes, Daemon, Health, Place};
 use super::rolling::{Limits, roll};
 use super::upkeep::upkeep;
 
-/// The pods that a node can have at the start: `true` for a new one.
+/// The possible initial pods of a node. `true` marks an updated pod.
 const STARTS: [&[(bool, Health)]; 11] = [
     &[],
     &[(false, Health::Available)],
@@ -43,12 +43,12 @@ impl World {
         place.staying().any(|pod| pod.health == Health::Available)
     }
 
-    /// How many of the nodes that are to have a pod have no available one.
+    /// Returns the number of eligible nodes without an available pod.
     fn unavailable(&self) -> usize {
         self.places.iter().filter(|place| place.fit == Fit::Runs && !Self::is_served(place)).count()
     }
 
-    /// Decides and acts once. Returns false if there was nothing to do.
+    /// Plans and applies one round of changes. Returns `false` if there was nothing to do.
     fn step(&mut self) -> bool {
         let before = self.unavailable();
         let kept = upkeep(&self.places, self.limits.max_surge > 0);
@@ -58,10 +58,10 @@ impl World {
         }
         self.act(&changes);
         let allowed = if self.limits.max_surge > 0 { 0 } else { self.limits.max_unavailable };
-        assert!(self.unavailable() <= before.max(allowed), "too few are left: {changes:?} {:?}", self.places);
+        assert!(self.unavailable() <= before.max(allowed), "too few available pods: {changes:?} {:?}", self.places);
         let most = if self.limits.max_surge > 0 { 2 } else { 1 };
         for place in changes.create.iter().map(|number| &self.places[*number]) {
-            assert!(place.fit == Fit::Runs && place.staying().count() <= most, "too many: {changes:?} {place:?}");
+            assert!(place.fit == Fit::Runs && place.staying().count() <= most, "too many pods: {changes:?} {place:?}");
         }
         true
     }
@@ -75,7 +75,7 @@ impl World {
         }
     }
 
-    /// Removes what is being deleted, or else makes one pod available. Returns false if there is nothing to wait for.
+    /// Removes terminating pods or, if there are none, makes one pod available. Returns `false` if neither is possible.
     fn go_on(&mut self) -> bool {
         let before: usize = self.places.iter().map(|place| place.pods.len()).sum();
         for place in &mut self.places {
@@ -118,7 +118,7 @@ fn play(limits: Limits, nodes: &[usize]) {
             return world.check_end();
         }
     }
-    unreachable!("{limits:?} {nodes:?} does not end: {:?}", world.places);
+    unreachable!("{limits:?} {nodes:?} did not complete: {:?}", world.places);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! Which nodes get a pod of a DaemonSet.
+//! Decides which nodes should run a DaemonSet's pod.
 
 use squall_api::core::v1::{Node, PodSpec, Taint};
 use squall_api::kinds::covers;
@@ -7,17 +7,18 @@ use squall_api::node_affinity;
 /// Whether a node should run the pod of a DaemonSet (Kubernetes: `NodeShouldRunDaemonPod`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fit {
-    /// The node is to have a pod.
+    /// The node should run a pod.
     Runs,
-    /// The node keeps the pod that it has, but gets no other: it has a NoSchedule taint that the pod does not tolerate.
+    /// The node keeps an existing pod but gets no new pod, because it has a `NoSchedule` taint that the pod does not
+    /// tolerate.
     Keeps,
-    /// The node is not to have a pod.
+    /// The node should not run a pod.
     Refuses,
     /// The node does not exist.
     Gone,
 }
 
-/// Decides about a node. `spec` is that of a daemon pod, with its tolerations.
+/// Returns whether a node should run the pod. `spec` must include the daemon pod tolerations.
 pub fn fit(spec: &PodSpec, node: &Node) -> Fit {
     let named = spec.node_name.is_empty() || spec.node_name == node.metadata.name;
     if !named || !node_affinity::allows(spec, node) {
@@ -65,7 +66,7 @@ mod tests {
             (json!({}), taint("gpu", "PreferNoSchedule"), Fit::Runs),
             (tolerant.clone(), taint("gpu", "NoSchedule"), Fit::Runs),
             (tolerant, taint("gpu", "NoExecute"), Fit::Runs),
-            // Every daemon pod tolerates these.
+            // Every daemon pod tolerates the following taints.
             (json!({}), taint("node.kubernetes.io/unschedulable", "NoSchedule"), Fit::Runs),
             (json!({}), taint("node.kubernetes.io/disk-pressure", "NoSchedule"), Fit::Runs),
             (json!({}), taint("node.kubernetes.io/not-ready", "NoExecute"), Fit::Runs),

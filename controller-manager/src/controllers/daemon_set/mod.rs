@@ -1,7 +1,8 @@
-//! The DaemonSet controller: keeps a pod on each node that it fits, and replaces the pods when their template changes.
+//! The DaemonSet controller, which runs a pod on each eligible node and replaces the pods when the template changes.
 //!
-//! `fit` decides about a node, `pod` builds its pod, and `survey` finds out which pods are where. `upkeep` makes
-//! missing pods and deletes surplus ones; when it has nothing to do, `rolling` replaces those of earlier templates.
+//! `fit` decides whether a node is eligible, `pod` builds its pod, and `placement` groups the existing pods by node.
+//! `manage` creates missing pods and deletes surplus pods. When `manage` has nothing to do, `rolling` replaces outdated
+//! pods.
 
 #[cfg(test)]
 mod every_update;
@@ -36,7 +37,7 @@ use super::availability::Seen;
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 use patience::Patience;
 
-/// Keeps the pods of DaemonSets.
+/// Manages the pods of DaemonSets.
 pub struct DaemonSetController {
     timing: Timing,
     seen: Seen,
@@ -44,7 +45,7 @@ pub struct DaemonSetController {
 }
 
 impl DaemonSetController {
-    /// Creates a controller that has seen no pod yet.
+    /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
         Self { timing, seen: Seen::default(), patience: Patience::default() }
     }
@@ -55,13 +56,15 @@ pub struct Observed {
     pub set: DaemonSet,
     /// All nodes, sorted by name.
     pub nodes: Vec<Arc<Node>>,
-    /// Its own pods, and those without a controller in its namespace.
+    /// The DaemonSet's pods, and the orphaned pods in its namespace.
     pub pods: Vec<Arc<Pod>>,
-    /// Its own revisions, those without a controller in its namespace, and those that may have the name of a new one.
+    /// The DaemonSet's revisions, the orphaned revisions in its namespace, and revisions whose names could collide with
+    /// a new revision.
     pub revisions: Vec<ControllerRevision>,
-    /// By uid: how long each pod that we saw become ready has been ready, by our own clock.
+    /// How long each pod has been ready on the controller's clock, by UID. Only includes pods that were observed
+    /// becoming ready.
     pub ready_for: HashMap<String, Duration>,
-    /// By uid: how long each failed pod stays.
+    /// The remaining backoff before each failed pod is deleted, by UID.
     pub patience: HashMap<String, Duration>,
 }
 
@@ -121,7 +124,7 @@ impl Controller for DaemonSetController {
     }
 }
 
-/// Returns the DaemonSets that select an object without a controller.
+/// Returns the DaemonSets whose selectors match an orphaned object.
 fn selecting(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
     let selects = |set: &DaemonSet| {
         Selector::from_label_selector(set.spec.selector.as_ref()).is_some_and(|selector| selector.matches(&meta.labels))
@@ -130,7 +133,8 @@ fn selecting(caches: &Caches, meta: &ObjectMeta) -> Vec<Key> {
     sets.iter().filter(|set| selects(set)).map(|set| Key::new(&meta.namespace, &set.metadata.name)).collect()
 }
 
-/// Returns the revisions that may concern a DaemonSet. Namespaces have many others, which are not converted.
+/// Returns the revisions that may be relevant to a DaemonSet. Filters before converting, because a namespace can have
+/// many unrelated revisions.
 fn revisions(caches: &Caches, set: &DaemonSet) -> Vec<ControllerRevision> {
     let prefix = format!("{}-", set.metadata.name);
     let concerns = |meta: &ObjectMeta| match meta::controller_of(meta) {

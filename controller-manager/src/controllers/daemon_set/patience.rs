@@ -1,5 +1,5 @@
-//! How long a failed daemon pod stays. Its node may refuse the next one too, so each is given up later than the one
-//! before.
+//! Exponential backoff for deleting failed daemon pods. The node may reject the replacement too, so each successive
+//! failed pod is kept longer.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -11,33 +11,34 @@ use squall_process::Timing;
 use super::pod;
 use crate::runtime::Key;
 
-/// Kubernetes: the first pause in seconds, which doubles each time, and the longest.
+/// The initial and maximum backoff, as in Kubernetes. The backoff doubles after each failure.
 const FIRST: i64 = 1;
 const LONGEST: i64 = 15 * 60;
 
-/// The last failed pod on each node of each DaemonSet.
+/// Tracks the last failed pod on each node, for each DaemonSet.
 #[derive(Default)]
 pub struct Patience {
     owners: Mutex<HashMap<Key, Owner>>,
 }
 
-/// The memory of a DaemonSet. Another generation starts anew.
+/// The backoff state of one DaemonSet. A new generation resets it.
 #[derive(Default)]
 struct Owner {
     generation: i64,
     nodes: HashMap<String, Last>,
 }
 
-/// The last failed pod that was given up on a node.
+/// The last failed pod that was released for deletion on a node.
 struct Last {
     uid: String,
     at: Instant,
-    /// How long the next one stays at least after it.
+    /// Minimum time after `at` before the next failed pod is deleted.
     pause: Duration,
 }
 
 impl Patience {
-    /// Returns how long each failed pod stays, by its uid. One that may go at once counts as given up.
+    /// Returns the remaining backoff of each failed pod, by UID. A pod with no remaining backoff is recorded as
+    /// deleted.
     pub fn look<'a>(
         &self,
         owner: &Key,
@@ -52,7 +53,7 @@ impl Patience {
             *owner = Owner { generation, nodes: HashMap::new() };
         }
         let longest = timing.seconds(LONGEST);
-        // Kubernetes: what failed long ago says nothing of today.
+        // As in Kubernetes, old failures expire.
         owner.nodes.retain(|_, last| now.duration_since(last.at) <= longest.saturating_mul(2));
         let mut waits = HashMap::new();
         for pod in failed {
@@ -71,7 +72,7 @@ impl Patience {
         waits
     }
 
-    /// Forgets a DaemonSet that is gone.
+    /// Removes the state of a deleted DaemonSet.
     pub fn forget(&self, owner: &Key) {
         self.owners.lock().remove(owner);
     }
@@ -93,15 +94,15 @@ mod tests {
             waits[uid].as_secs()
         };
         assert_eq!(wait("a", 1, 0), 0);
-        assert_eq!(wait("a", 1, 0), 0, "it may still go");
+        assert_eq!(wait("a", 1, 0), 0, "the same pod can still be deleted");
         assert_eq!(wait("b", 1, 0), 1);
         assert_eq!(wait("b", 1, 1), 0);
         assert_eq!(wait("c", 1, 1), 2);
         assert_eq!(wait("c", 1, 2), 1);
         assert_eq!(wait("c", 1, 3), 0);
         assert_eq!(wait("d", 1, 3), 4);
-        assert_eq!(wait("d", 2, 3), 0, "another generation starts anew");
-        assert_eq!(wait("e", 2, 2_000), 0, "so does a node after a long time");
+        assert_eq!(wait("d", 2, 3), 0, "a new generation resets the backoff");
+        assert_eq!(wait("e", 2, 2_000), 0, "the backoff expires after a long time");
         assert_eq!(wait("f", 2, 2_000), 1);
     }
 }

@@ -1,34 +1,34 @@
-//! A node and the daemon pods on it, as the decisions see them, and what they change.
+//! The planner's input and output: a node with its daemon pods, and the changes to make.
 
 use std::time::Duration;
 
 use super::fit::Fit;
 
-/// The health of a pod, the worst first.
+/// The health of a pod, ordered from worst to best.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Health {
-    /// It failed. It stays for so long, since the next one may fail as well.
+    /// The pod failed. Holds the remaining backoff before it is deleted, because its replacement may fail too.
     Failed(Duration),
-    /// It succeeded, though it should run for ever.
+    /// The pod succeeded, although a daemon pod should run forever.
     Succeeded,
-    /// It is not ready, or not known to be.
+    /// The pod is not ready, or its readiness is unknown.
     Unready,
-    /// It is ready, and will be available after so long.
+    /// The pod is ready and becomes available after this duration.
     Ready(Duration),
-    /// It has been ready for long enough.
+    /// The pod has been ready for `minReadySeconds`.
     Available,
 }
 
 /// A pod of the DaemonSet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Daemon {
-    /// Its number among the observed pods.
+    /// The pod's index in the observed pods.
     pub number: usize,
-    /// It has the latest template.
+    /// Whether the pod uses the latest template.
     pub is_new: bool,
-    /// It is being deleted.
+    /// Whether the pod is being deleted.
     pub is_going: bool,
-    /// It has been bound to its node.
+    /// Whether the pod is bound to its node.
     pub is_bound: bool,
     pub health: Health,
 }
@@ -36,11 +36,11 @@ pub struct Daemon {
 /// A node with the DaemonSet's pods.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Place {
-    /// The number of the node among the observed ones.
+    /// The node's index in the observed nodes.
     pub number: usize,
     pub fit: Fit,
-    /// Bound pods first, then the oldest. Pods that have ended and are being deleted are left out: they use nothing of
-    /// the node any more.
+    /// The pods, with bound pods first and then by age, oldest first. Excludes terminal pods that are being deleted,
+    /// because they no longer use node resources.
     pub pods: Vec<Daemon>,
 }
 
@@ -51,17 +51,17 @@ impl Place {
     }
 }
 
-/// The changes to make, by the numbers of nodes and pods.
+/// The changes to make, as node and pod indexes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Changes {
-    /// The nodes that get a pod of the latest template.
+    /// The nodes on which to create a pod from the latest template.
     pub create: Vec<usize>,
-    /// The pods that are deleted.
+    /// The pods to delete.
     pub delete: Vec<usize>,
 }
 
 impl Changes {
-    /// Whether there is nothing to do.
+    /// Returns whether there is nothing to do.
     pub fn is_empty(&self) -> bool {
         self.create.is_empty() && self.delete.is_empty()
     }

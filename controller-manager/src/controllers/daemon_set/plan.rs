@@ -1,4 +1,4 @@
-//! Plans the next actions for a DaemonSet: the decisions in order.
+//! Plans the next actions for a DaemonSet.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -23,9 +23,10 @@ use crate::controllers::revisions::{self, Naming, Present, Snapshot};
 use crate::runtime::ownership::{claim, settle};
 use crate::runtime::{Action, Plan};
 
-/// Maximum number of pods to create, and to delete, at once: as for other workloads, and twice Kubernetes' number.
+/// Maximum number of pods to create, and to delete, in one reconciliation. The same as for other workloads, and twice
+/// Kubernetes' limit.
 const BURST: usize = 500;
-/// Rest after a reconciliation, for each hundred nodes.
+/// Delay after a reconciliation, per 100 nodes.
 const REST: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a DaemonSet.
@@ -36,7 +37,8 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         let message = "This daemon set is selecting all pods. A non-empty selector is required.".to_owned();
         return Plan::of(vec![Action::Record(event(observed, EventType::Warning, "SelectingAll", message))]);
     };
-    // Kubernetes: its revisions may be gone already, so that nothing can be said of it.
+    // As in Kubernetes, skip a terminating DaemonSet. Its revisions may already be deleted, so its status cannot be
+    // computed.
     if set.metadata.deletion_timestamp.is_some() {
         return Plan::default();
     }
@@ -91,7 +93,7 @@ fn reconcile(
         Health::Failed(wait) | Health::Ready(wait) => Some(wait).filter(|wait| !wait.is_zero()),
         Health::Succeeded | Health::Unready | Health::Available => None,
     });
-    // Each reconciliation looks at all nodes, some of which are always changing if there are many.
+    // Each reconciliation visits every node, and in a large cluster some node is always changing, so limit the rate.
     let rest = REST.saturating_mul(u32::try_from(places.len() / 100).unwrap_or(u32::MAX).min(100));
     Plan { wake_after: waits.min(), rest, actions }
 }
@@ -100,7 +102,7 @@ fn event(observed: &Observed, event_type: EventType, reason: &'static str, messa
     Happening { object: ObjectId::of(&observed.set), event_type, reason, message }
 }
 
-/// Reports the pods that are deleted because they have ended.
+/// Returns events for the pods that are deleted because they failed or succeeded.
 fn ended(observed: &Observed, places: &[Place], changes: &Changes) -> Vec<Action> {
     let mut events = Vec::new();
     for place in places.iter().filter(|place| matches!(place.fit, Fit::Runs | Fit::Keeps)) {
@@ -122,7 +124,7 @@ fn ended(observed: &Observed, places: &[Place], changes: &Changes) -> Vec<Action
     events
 }
 
-/// Creates and deletes pods. A failure of one does not keep back the others.
+/// Returns the action that creates and deletes pods. One failure does not block the other changes.
 fn perform(observed: &Observed, latest: &Latest<'_>, changes: &Changes) -> Option<Action> {
     let nodes = changes.create.iter().filter_map(|number| observed.nodes.get(*number));
     let creations = nodes.take(BURST).map(|node| Action::CreateNamed {
@@ -136,7 +138,7 @@ fn perform(observed: &Observed, latest: &Latest<'_>, changes: &Changes) -> Optio
     (!changes.is_empty()).then_some(together)
 }
 
-/// Deletes old revisions that no pod has.
+/// Deletes old revisions that no pod uses.
 fn forget(observed: &Observed, revisions: &[ControllerRevision], present: &ControllerRevision) -> Vec<Action> {
     let old: Vec<&ControllerRevision> =
         revisions.iter().filter(|revision| revision.metadata.name != present.metadata.name).collect();
@@ -148,7 +150,7 @@ fn forget(observed: &Observed, revisions: &[ControllerRevision], present: &Contr
     revisions::forget(&old, observed.set.spec.revision_history_limit, is_in_use)
 }
 
-/// Counts the nodes by their first pods. A node counts as updated when the earlier pod is gone.
+/// Computes the status from the first pod of each node. A node counts as updated once its old pod is gone.
 pub fn counted(set: &DaemonSet, places: &[Place], collisions: Option<i32>) -> DaemonSetStatus {
     let number = |fit: &dyn Fn(Fit) -> bool, pod: &dyn Fn(&Daemon) -> bool| {
         total(places.iter().filter(|place| fit(place.fit)).map(|place| i32::from(place.pods.first().is_some_and(pod))))

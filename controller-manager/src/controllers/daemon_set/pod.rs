@@ -1,15 +1,17 @@
-//! The pod that a DaemonSet gives a node, and the node that a pod is for.
+//! Builds the daemon pod for a node, and finds the node that a pod targets.
 
 use squall_api::apps::v1::DaemonSet;
 use squall_api::controller_revision::REVISION_LABEL;
 use squall_api::core::v1::{Pod, PodSpec, Toleration};
 use squall_api::{meta, node_affinity};
 
-/// The label with the number of the template that a pod was made from, and the annotation with that of the latest.
+/// The pod label that holds the pod's template generation, and the DaemonSet annotation that holds the latest template
+/// generation.
 const GENERATION: &str = "pod-template-generation";
 const LATEST_GENERATION: &str = "deprecated.daemonset.template.generation";
 
-/// The taints that every daemon pod tolerates: it stays on a node in trouble, and starts on one that others avoid.
+/// The taints that every daemon pod tolerates, so that it stays on unhealthy nodes and starts on nodes that other pods
+/// avoid.
 const TOLERATED: [(&str, &str); 6] = [
     ("node.kubernetes.io/not-ready", "NoExecute"),
     ("node.kubernetes.io/unreachable", "NoExecute"),
@@ -18,10 +20,10 @@ const TOLERATED: [(&str, &str); 6] = [
     ("node.kubernetes.io/pid-pressure", "NoSchedule"),
     ("node.kubernetes.io/unschedulable", "NoSchedule"),
 ];
-/// A pod on the node's own network may be what the others wait for.
+/// A host-network pod also tolerates this taint, because it may be the pod that sets up the network.
 const TOLERATED_ON_HOST_NETWORK: (&str, &str) = ("node.kubernetes.io/network-unavailable", "NoSchedule");
 
-/// Returns the template with the tolerations of a daemon pod.
+/// Returns the template's spec with the daemon pod tolerations added.
 pub fn tolerant(template: &PodSpec) -> PodSpec {
     let mut spec = template.clone();
     let on_host = spec.host_network.then_some(TOLERATED_ON_HOST_NETWORK);
@@ -32,7 +34,7 @@ pub fn tolerant(template: &PodSpec) -> PodSpec {
             effect: effect.to_owned(),
             ..Toleration::default()
         };
-        // One that the template has may be for some seconds only.
+        // A matching toleration in the template may have a time limit. Remove the limit.
         let mut is_known = false;
         for own in &mut spec.tolerations {
             if (&own.key, &own.operator, &own.value, &own.effect)
@@ -49,19 +51,19 @@ pub fn tolerant(template: &PodSpec) -> PodSpec {
     spec
 }
 
-/// The latest template, as pods are made from it.
+/// The latest pod template of a DaemonSet.
 pub struct Latest<'a> {
     set: &'a DaemonSet,
-    /// With the tolerations of a daemon pod.
+    /// The pod spec, including the daemon pod tolerations.
     pub spec: PodSpec,
-    /// The hash in the label of its pods.
+    /// The revision hash, which is set as a label on the pods.
     hash: String,
-    /// The number of the template, if the server counts them.
+    /// The template generation, if the apiserver tracks it.
     generation: Option<String>,
 }
 
 impl<'a> Latest<'a> {
-    /// Returns the template of a DaemonSet, whose revision has this hash.
+    /// Returns the template of a DaemonSet whose current revision has `hash`.
     pub fn new(set: &'a DaemonSet, hash: &str) -> Self {
         let counted = set.metadata.annotations.get(LATEST_GENERATION).filter(|text| text.parse::<i64>().is_ok());
         let spec = tolerant(&set.spec.template.spec);
@@ -84,7 +86,7 @@ impl<'a> Latest<'a> {
         pod
     }
 
-    /// Whether a pod was made from this template: it has its hash or its number.
+    /// Returns whether a pod was created from this template, by comparing the hash or the generation.
     pub fn made(&self, pod: &Pod) -> bool {
         let label = |name: &str| pod.metadata.labels.get(name);
         label(REVISION_LABEL) == Some(&self.hash)
@@ -92,7 +94,7 @@ impl<'a> Latest<'a> {
     }
 }
 
-/// Returns the node that a pod runs on or, before it is bound, the one that it was made for.
+/// Returns the node that a pod is bound to or, if it is not bound yet, the node that it targets.
 pub fn node_of(pod: &Pod) -> Option<&str> {
     match pod.spec.node_name.as_str() {
         "" => node_affinity::pinned_to(&pod.spec),
@@ -129,7 +131,7 @@ mod tests {
                 .unwrap()
         };
         let made = |set: DaemonSet, pod: &Pod| Latest::new(&set, "h2").made(pod);
-        assert!(made(set("3"), &pod("h2", "1")), "an undone template has its hash again");
+        assert!(made(set("3"), &pod("h2", "1")), "a rolled-back template has its old hash");
         assert!(made(set("3"), &pod("", "3")));
         assert!(!made(set("3"), &pod("h1", "1")));
         assert!(!made(set("none"), &pod("h1", "none")));

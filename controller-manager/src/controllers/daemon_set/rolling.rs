@@ -1,8 +1,8 @@
-//! Replaces the pods of earlier templates, some nodes at a time.
+//! Replaces outdated pods, a few nodes at a time.
 //!
-//! An example with 3 nodes and maxUnavailable 1: one old pod is deleted, and the upkeep gives its node a new one. The
-//! next old pod has to wait until that is available. With maxSurge 1 instead, one node gets a new pod beside the old
-//! one, which is deleted when the new one is available.
+//! For example, with 3 nodes and `maxUnavailable: 1`, one old pod is deleted and `manage` creates its replacement. The
+//! next old pod is deleted when that replacement is available. With `maxSurge: 1` instead, one node gets a new pod next
+//! to its old pod, and the old pod is deleted when the new pod is available.
 
 use squall_api::apps::v1::DaemonSet;
 use squall_api::intstr::IntOrString;
@@ -16,13 +16,12 @@ use super::place::{Changes, Daemon, Health, Place};
 pub struct Limits {
     /// How many nodes may be without an available pod.
     pub max_unavailable: usize,
-    /// How many nodes may have a new pod beside an available old one. If it is 0, old pods go first.
+    /// How many nodes may run a new pod next to an available old pod. If 0, old pods are deleted first.
     pub max_surge: usize,
 }
 
 impl Limits {
-    /// Returns the limits of a DaemonSet that is to have so many pods; `None` if its pods are replaced only when
-    /// somebody deletes them.
+    /// Returns the limits of a DaemonSet with `desired` pods, or `None` if its strategy is `OnDelete`.
     pub fn of(set: &DaemonSet, desired: usize) -> Option<Self> {
         let strategy = &set.spec.update_strategy;
         if strategy.r#type == "OnDelete" {
@@ -42,8 +41,8 @@ impl Limits {
     }
 }
 
-/// Decides for all nodes, when the upkeep has nothing to do. Nodes that are gone hold up nothing: Kubernetes waits
-/// until their pods are deleted.
+/// Plans the next step of the update. Call this only when `manage` has nothing to do. Deleted nodes do not block the
+/// update, whereas Kubernetes waits until their pods are deleted.
 pub fn roll(places: &[Place], limits: Limits) -> Changes {
     match limits.max_surge {
         0 => old_first(places, limits.max_unavailable),
@@ -51,10 +50,11 @@ pub fn roll(places: &[Place], limits: Limits) -> Changes {
     }
 }
 
-/// The new and the old pod of a node, as far as they stay.
+/// The new pod and the old pod of a node, excluding terminating pods.
 type Pair = (Option<Daemon>, Option<Daemon>);
 
-/// Returns `None` for several pods of one template, of which the upkeep deletes all but one.
+/// Returns the new and old pod of a node, or `None` if it has several new or several old pods. `manage` deletes such
+/// duplicates.
 fn pair(place: &Place) -> Option<Pair> {
     let (new, old): (Vec<Daemon>, Vec<Daemon>) = place.staying().partition(|pod| pod.is_new);
     (new.len() <= 1 && old.len() <= 1).then(|| (new.first().copied(), old.first().copied()))
@@ -79,7 +79,8 @@ fn old_first(places: &[Place], max_unavailable: usize) -> Changes {
             Some((None, Some(old))) if old.health == Health::Available => candidates.push(old.number),
             other => {
                 unavailable = unavailable.saturating_add(1);
-                // An old pod that serves nobody is replaced at once, but it counts (Kubernetes 123232).
+                // An unavailable old pod is replaced immediately, but counts against the limit (Kubernetes issue
+                // 123232).
                 if let Some((None, Some(old))) = other {
                     changes.delete.push(old.number);
                 }
@@ -106,13 +107,13 @@ fn new_first(places: &[Place], max_surge: usize) -> Changes {
             (true, _, _) => surging = surging.saturating_add(1),
             (false, true, true) => candidates.push(place.number),
             (false, true, false) => changes.create.push(place.number),
-            // Kubernetes 118823: a node that gets no new pod held up the update for ever.
+            // In Kubernetes issue 118823, a node that was no longer eligible blocked the update forever.
             (false, false, true) => leaving.push(pod),
             (false, false, false) => changes.delete.push(pod),
         }
     }
     changes.create.extend(candidates.into_iter().take(max_surge.saturating_sub(surging)));
-    // With surge, as many pods stay available as nodes are to have one.
+    // With surge, the number of available pods must not drop below the number of eligible nodes.
     let desired = places.iter().filter(|place| place.fit == Fit::Runs).count();
     changes.delete.extend(leaving.into_iter().take(available.saturating_sub(desired)));
     changes

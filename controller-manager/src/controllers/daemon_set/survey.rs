@@ -1,4 +1,4 @@
-//! Finds out which pods of a DaemonSet are on which node, and how they are.
+//! Groups the pods of a DaemonSet by node and determines their health.
 
 use std::collections::BTreeMap;
 
@@ -15,7 +15,7 @@ use super::place::{Daemon, Health, Place};
 use super::pod::{Latest, node_of};
 use crate::controllers::availability::until_available;
 
-/// Returns the nodes in their order, and after them those that are gone but have pods.
+/// Returns the observed nodes in order, followed by deleted nodes that still have pods.
 pub fn survey(observed: &Observed, latest: &Latest<'_>, timing: &Timing, now: Timestamp) -> Vec<Place> {
     let mut pods: BTreeMap<&str, Vec<Daemon>> = BTreeMap::new();
     for (number, pod) in in_order(observed) {
@@ -39,8 +39,8 @@ pub fn survey(observed: &Observed, latest: &Latest<'_>, timing: &Timing, now: Ti
     places
 }
 
-/// Returns the pods that count, with their numbers: bound ones first, then the oldest. Those that have ended and are
-/// being deleted use nothing of their node any more (Kubernetes 118587).
+/// Returns the DaemonSet's pods with their indexes, bound pods first and then oldest first. Excludes terminal pods that
+/// are being deleted, because they no longer use node resources (Kubernetes issue 118587).
 fn in_order(observed: &Observed) -> Vec<(usize, &Pod)> {
     let uid = &observed.set.metadata.uid;
     let counts = |pod: &Pod| {

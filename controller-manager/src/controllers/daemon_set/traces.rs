@@ -1,4 +1,4 @@
-//! Golden traces of DaemonSets: the pods on each node after each change. `World` says how to read them.
+//! Golden traces of DaemonSets: the pods on each node after each change. [`Simulation`] describes the notation.
 
 use serde_json::{Value, json};
 use squall_api::core::v1::Pod;
@@ -13,7 +13,7 @@ fn surge(number: usize) -> Value {
     json!({"type": "RollingUpdate", "rollingUpdate": {"maxUnavailable": 0, "maxSurge": number}})
 }
 
-/// A world whose first version is available everywhere.
+/// Returns a simulation in which version 1 is available on every node.
 fn settled(nodes: usize, strategy: &Value) -> World {
     let mut world = World::new(nodes, strategy);
     world.settle(|_| true);
@@ -79,13 +79,13 @@ fn pods_follow_the_nodes() {
     world.nodes.push(node("c", &json!([])));
     world.settle(|_| true);
     assert_eq!(world.trace.last().unwrap(), "1 1 1");
-    // A taint keeps new pods off a node, and drives the others away if it says so.
+    // A `NoSchedule` taint only keeps new pods off a node. A `NoExecute` taint also removes existing pods.
     world.nodes[0] = node("a", &json!([{"key": "gpu", "effect": "NoSchedule"}]));
     world.nodes[1] = node("b", &json!([{"key": "gpu", "effect": "NoExecute"}]));
     world.settle(|_| true);
     assert_eq!(world.trace.last().unwrap(), "1 - 1");
     assert_eq!(numbers(&world), [1, 1, 1, 1, 1, 0, 1]);
-    // The pods of a node that is gone are left to the garbage collector, but not one that was never bound.
+    // Bound pods of a deleted node are left to the pod garbage collector, but an unbound pod is deleted.
     world.nodes.remove(2);
     world.settle(|_| true);
     assert_eq!(world.pods.len(), 2);
@@ -104,7 +104,7 @@ fn an_earlier_template_is_the_newest_revision_again() {
     }
     let mut numbers: Vec<i64> = world.revisions.iter().map(|revision| revision.revision).collect();
     numbers.sort_unstable();
-    assert_eq!(numbers, [3, 4], "the second version is forgotten");
+    assert_eq!(numbers, [3, 4], "the revision of version 2 is pruned");
 }
 
 #[test]
@@ -116,14 +116,14 @@ fn a_failed_pod_is_replaced_later_each_time() {
     assert_eq!(world.events, ["FailedDaemonPod", "SuccessfulDelete", "SuccessfulCreate"]);
     world.pod("agent-2").status.phase = "Failed".to_owned();
     world.settle(|_| false);
-    assert_eq!(world.trace.last().unwrap(), "1x", "the next one has to wait");
+    assert_eq!(world.trace.last().unwrap(), "1x", "the second failed pod is in backoff");
     world.wait(1);
     world.settle(|_| true);
     assert_eq!(world.trace.last().unwrap(), "1");
 }
 
-/// Kubernetes 123232: three updates to versions that never become ready took down all pods, though one may be
-/// unavailable.
+/// Kubernetes issue 123232: three updates to versions that never became ready took down all pods, despite
+/// `maxUnavailable: 1`.
 #[test]
 fn a_second_bad_version_replaces_the_first() {
     let mut world = settled(3, &unavailable(1));
@@ -134,7 +134,8 @@ fn a_second_bad_version_replaces_the_first() {
     assert_eq!(world.trace.last().unwrap(), "4? 1 1");
 }
 
-/// Kubernetes 118823: an update with surge never ended if a node had got a taint that the new pods do not tolerate.
+/// Kubernetes issue 118823: an update with surge never finished if a node had a taint that the new pods did not
+/// tolerate.
 #[test]
 fn surge_ends_on_a_node_that_takes_no_new_pod() {
     let mut world = settled(3, &surge(1));
@@ -143,7 +144,7 @@ fn surge_ends_on_a_node_that_takes_no_new_pod() {
     world.settle(|_| true);
     assert_eq!(world.trace.last().unwrap(), "- 2 2");
     assert_eq!(numbers(&world), [2, 2, 2, 2, 2, 0, 0]);
-    // A cordoned node takes daemon pods.
+    // A cordoned node still runs daemon pods.
     world.nodes[1] = node("b", &json!([{"key": "node.kubernetes.io/unschedulable", "effect": "NoSchedule"}]));
     world.nodes[1].spec.unschedulable = true;
     world.set_version(3);
@@ -151,7 +152,7 @@ fn surge_ends_on_a_node_that_takes_no_new_pod() {
     assert_eq!(world.trace.last().unwrap(), "- 3 3");
 }
 
-/// Kubernetes 124388: with surge, a node that refuses pods got one after another, without a pause.
+/// Kubernetes issue 124388: with surge, pods were created without backoff on a node that rejected them.
 #[test]
 fn a_node_that_refuses_pods_gets_no_more_of_them_with_surge() {
     let mut world = settled(1, &surge(1));
@@ -167,7 +168,7 @@ fn a_node_that_refuses_pods_gets_no_more_of_them_with_surge() {
     assert_eq!((failures, world.pods.len()), (2, 1));
 }
 
-/// Kubernetes 118587: a failed pod that could not be deleted at once was never replaced.
+/// Kubernetes issue 118587: a failed pod that could not be deleted immediately was never replaced.
 #[test]
 fn a_failed_pod_that_is_held_by_a_finalizer_is_replaced() {
     let mut world = settled(1, &unavailable(1));

@@ -1,4 +1,4 @@
-//! For tests: simulates a DaemonSet on some nodes, whose pods are bound at once.
+//! Test simulation of a DaemonSet on a few nodes. Pods are bound immediately.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,17 +17,16 @@ use super::patience::Patience;
 use super::{Observed, plan, pod};
 use crate::runtime::{Action, Key};
 
-/// A simulation of one DaemonSet. Its pods are named for their order.
+/// A simulation of one DaemonSet. Its pods are numbered in order of creation.
 pub struct World {
     pub set: DaemonSet,
     pub nodes: Vec<Node>,
     /// Oldest first.
     pub pods: Vec<Pod>,
     pub revisions: Vec<ControllerRevision>,
-    /// The pods on each node after each change, by their versions: `1` is available, `1?` is not ready, `1!` is being
-    /// deleted.
+    /// The pod versions on each node after each change: `1` is available, `1?` is not ready, and `1!` is terminating.
     pub trace: Vec<String>,
-    /// The reasons of the events.
+    /// The reasons of the recorded events.
     pub events: Vec<&'static str>,
     seconds: i64,
     made: usize,
@@ -35,14 +34,14 @@ pub struct World {
     start: Instant,
 }
 
-/// A node with taints and labels.
+/// Builds a node with the given taints.
 pub fn node(name: &str, taints: &Value) -> Node {
     let metadata = json!({"name": name, "labels": {"kubernetes.io/hostname": name}});
     serde_json::from_value(json!({"metadata": metadata, "spec": {"taints": taints}})).unwrap()
 }
 
 impl World {
-    /// Creates a DaemonSet of version 1 with an update strategy, and so many nodes: `a`, `b`, `c`.
+    /// Creates a DaemonSet at version 1 with the given update strategy, and up to three nodes named `a`, `b` and `c`.
     pub fn new(nodes: usize, strategy: &Value) -> Self {
         let labels = json!({"app": "agent"});
         let template = json!({"metadata": {"labels": labels},
@@ -73,22 +72,22 @@ impl World {
         self.set.metadata.generation += 1;
     }
 
-    /// Lets time pass.
+    /// Advances the clock.
     pub fn wait(&mut self, seconds: i64) {
         self.seconds += seconds;
     }
 
-    /// Plans and acts until nothing changes any more, and every pod that may become ready is ready.
+    /// Runs until nothing changes and every pod that `may_become_ready` accepts is ready.
     pub fn settle(&mut self, may_become_ready: impl Fn(&Pod) -> bool) {
         for _ in 0..500 {
             if !self.step() && !self.go_on(&may_become_ready) {
                 return;
             }
         }
-        unreachable!("does not settle: {:?}", self.trace);
+        unreachable!("the DaemonSet did not settle: {:?}", self.trace);
     }
 
-    /// Plans and acts once. Returns true if there was anything to do.
+    /// Reconciles once. Returns `true` if the plan had any action.
     pub fn step(&mut self) -> bool {
         let now = self.start + Duration::from_secs(self.seconds.unsigned_abs());
         let failed = self.pods.iter().filter(|pod| pod.status.phase == "Failed");
@@ -147,18 +146,18 @@ impl World {
         Time { seconds: self.seconds, nanos: 0 }
     }
 
-    /// Asks a pod to end.
+    /// Marks a pod as terminating.
     pub fn delete(&mut self, name: &str) {
         let now = self.now();
         self.pod(name).metadata.deletion_timestamp = Some(now);
     }
 
-    /// Returns a pod by its name.
+    /// Returns the pod with the given name.
     pub fn pod(&mut self, name: &str) -> &mut Pod {
         self.pods.iter_mut().find(|pod| pod.metadata.name == name).unwrap()
     }
 
-    /// Removes one pod that is being deleted, or else makes one ready. Returns false if there is none.
+    /// Removes one terminating pod or, if there is none, makes one pod ready. Returns `false` if neither is possible.
     fn go_on(&mut self, may_become_ready: &impl Fn(&Pod) -> bool) -> bool {
         let is_going = |pod: &Pod| pod.metadata.deletion_timestamp.is_some() && pod.metadata.finalizers.is_empty();
         let now = self.now();
@@ -196,7 +195,7 @@ fn is_waiting(pod: &Pod) -> bool {
     !is_pod_ready(pod) && pod.status.phase != "Failed" && pod.metadata.deletion_timestamp.is_none()
 }
 
-/// The version of a pod.
+/// Returns the version in a pod's image tag.
 pub fn version(pod: &Pod) -> usize {
     pod.spec.containers[0].image.trim_start_matches("agent:v").parse().unwrap()
 }

@@ -1,14 +1,14 @@
-//! Every small rollout: each state that a Deployment of up to eight replicas can be in, and the next step from it.
+//! Exhaustive test of one rollout step, from every state of a Deployment with up to eight replicas.
 //!
-//! The tests show for each state that there are never too many replicas, that no needed replica is removed, and that
-//! the step makes progress or some replica is still becoming available. Each change reduces `old + |new - desired|`, so
-//! every rollout finishes after a bounded number of changes.
+//! For each state, the step must respect `maxSurge` and `maxUnavailable`, and must make progress unless a replica is
+//! still becoming available. Each change reduces `old + |new - desired|`, so every rollout finishes after a bounded
+//! number of changes.
 
 use squall_api::intstr::IntOrString;
 
 use super::rolling::{Limits, Sizes, new_size, old_sizes};
 
-/// A state: the new ReplicaSet, and the old ones, oldest first.
+/// The sizes of the new ReplicaSet and of the old ReplicaSets, oldest first.
 #[derive(Debug, Clone, Copy)]
 struct State {
     new: Sizes,
@@ -34,8 +34,8 @@ impl State {
         self.old_total() + (self.new.spec - limits.desired).abs()
     }
 
-    /// One step: resizes the new set, or else the old ones. A set that shrinks loses its unavailable replicas first, as
-    /// ReplicaSets do.
+    /// Runs one step, which resizes either the new ReplicaSet or the old ReplicaSets. Scaling down removes unavailable
+    /// replicas first, as the ReplicaSet controller does.
     fn look(mut self, limits: &Limits) -> Self {
         let wanted = new_size(limits, self.new.spec, self.total());
         if wanted != self.new.spec {
@@ -57,10 +57,10 @@ fn resized(set: Sizes, spec: i32) -> Sizes {
 fn check(limits: &Limits, before: State) {
     let after = before.look(limits);
     let context = || format!("{limits:?}: {before:?} became {after:?}");
-    assert!(after.total() <= before.total().max(limits.max_total()), "too many, {}", context());
+    assert!(after.total() <= before.total().max(limits.max_total()), "too many replicas: {}", context());
     let needed = limits.min_available().min(before.available());
-    assert!(after.available() >= needed, "too few are left, {}", context());
-    assert!(after.old.iter().zip(&before.old).all(|(after, before)| after.spec <= before.spec), "grew, {}", context());
+    assert!(after.available() >= needed, "too few available replicas: {}", context());
+    assert!(after.old.iter().zip(&before.old).all(|(after, before)| after.spec <= before.spec), "an old ReplicaSet grew: {}", context());
     if after.distance(limits) < before.distance(limits) {
         return;
     }
@@ -71,8 +71,8 @@ fn check(limits: &Limits, before: State) {
     assert!(done || waits, "stuck with nothing to wait for, {}", context());
 }
 
-/// Visits every state in which all sets together have at most the allowed total, with any number of replicas available.
-/// Returns the number of states.
+/// Visits every state whose total size is within the limit, with any number of available replicas. Returns the number
+/// of states.
 fn every_state(limits: &Limits, olds: usize, visit: &dyn Fn(&Limits, State)) -> usize {
     let mut count = 0;
     each_set(limits.max_total(), &mut |new, left| {

@@ -1,5 +1,5 @@
-//! All small rollouts in which a user changes the number of replicas, and perhaps the strategy, after any number of
-//! steps. Each rollout finishes and never exceeds the allowed number of replicas.
+//! Exhaustive test of scaling during a rollout. After any number of steps, the user changes the replica count and
+//! optionally the strategy. Each rollout must finish without exceeding the allowed number of replicas.
 
 use squall_api::revision::DESIRED;
 
@@ -27,8 +27,8 @@ fn steps(replicas: i32, surge: &str, unavailable: &str) -> usize {
     count
 }
 
-/// Rolls from v1 to v2, with the change in the middle, until nothing changes any more. Returns the world and the
-/// highest total that was ever allowed.
+/// Rolls out v2, applies `change` part way through, and runs until nothing changes. Returns the simulation and the
+/// highest total that was allowed at any time.
 fn play(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (World, i32) {
     let mut world = World::new(replicas, surge, unavailable);
     world.settle(|_| true);
@@ -51,8 +51,8 @@ fn play(replicas: i32, surge: &str, unavailable: &str, change: Scaling) -> (Worl
     (world, before.max(after))
 }
 
-/// Kubernetes 102551: a rollout hung for ever if the old ReplicaSet already had the new number of replicas. 125568: so
-/// did one whose strategy changed to Recreate at the same time.
+/// Kubernetes issue 102551: a rollout hung if the old ReplicaSet already had the new replica count. Issue 125568: a
+/// rollout also hung if its strategy changed to `Recreate` at the same time.
 #[test]
 fn a_rollout_that_is_scaled_in_the_middle_comes_to_its_end() {
     for (replicas, wanted) in (1..=4).flat_map(|replicas| (0..=5).map(move |wanted| (replicas, wanted))) {
@@ -65,9 +65,9 @@ fn a_rollout_that_is_scaled_in_the_middle_comes_to_its_end() {
                 let sizes: Vec<i32> = world.sets.iter().map(|set| set.spec.replicas.unwrap()).collect();
                 assert_eq!(sizes, [0, wanted], "{context}");
                 let noted = &world.sets[1].metadata.annotations[DESIRED];
-                assert!(wanted == 0 || *noted == wanted.to_string(), "{noted} is noted, {context}");
+                assert!(wanted == 0 || *noted == wanted.to_string(), "the desired-replicas annotation is {noted}: {context}");
                 let total = |sizes: &str| sizes.split(',').map(|size| size.parse::<i32>().unwrap()).sum::<i32>();
-                assert!(world.trace.iter().all(|sizes| total(sizes) <= most), "too many, {context}");
+                assert!(world.trace.iter().all(|sizes| total(sizes) <= most), "too many replicas: {context}");
             }
         }
     }

@@ -6,7 +6,8 @@ use squall_api::{Kind, kinds::Meta};
 
 use crate::runtime::Action;
 
-/// Deletes the oldest revisions beyond the limit. One that still has replicas is skipped without replacement.
+/// Deletes the oldest revisions that exceed `revisionHistoryLimit`. A revision that still has replicas is skipped, and
+/// no newer revision is deleted in its place.
 pub fn forget(deployment: &Deployment, old: &[&ReplicaSet]) -> Vec<Action> {
     let Some(limit) = deployment.spec.revision_history_limit.filter(|limit| *limit != i32::MAX) else {
         return Vec::new();

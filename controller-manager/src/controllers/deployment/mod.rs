@@ -1,6 +1,6 @@
-//! The deployment controller: keeps one ReplicaSet per version of the pod template, and rolls from one to the next.
+//! The Deployment controller, which keeps one ReplicaSet per version of the pod template and rolls out new versions.
 //!
-//! `plan` makes the decisions in order. `rolling` and `proportional` do the arithmetic, `revision` builds and annotates
+//! `plan` decides the next step, using the arithmetic in `rolling` and `proportional`. `revision` builds and annotates
 //! the new ReplicaSet, `status` computes the counts and conditions, and `history` deletes old ReplicaSets.
 
 #[cfg(test)]
@@ -37,13 +37,13 @@ pub struct DeploymentController {
 #[derive(Clone)]
 pub struct Observed {
     pub deployment: Arc<Deployment>,
-    /// The ReplicaSets it controls, and those without a controller in its namespace.
+    /// The Deployment's ReplicaSets, and the orphaned ReplicaSets in its namespace.
     pub replica_sets: Vec<Arc<ReplicaSet>>,
     /// Names of the ReplicaSets in the namespace that this Deployment does not control.
     pub taken_names: Vec<String>,
-    /// Number of unfinished pods of each ReplicaSet, terminating ones included, in the order of `replica_sets`.
+    /// Number of non-terminal pods of each ReplicaSet, including terminating pods, in the order of `replica_sets`.
     pub pods: Vec<usize>,
-    /// The error of the last attempt, if it failed.
+    /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
 }
 
@@ -62,7 +62,7 @@ impl Controller for DeploymentController {
                     Some(_) => {}
                     None => keys.extend(selecting(caches, meta)),
                 },
-                // Recreate waits for the last old pod to be gone.
+                // The `Recreate` strategy waits until the last old pod is deleted.
                 CachedKind::Pod if change.new.is_none() => keys.extend(owner_of_pod(caches, meta)),
                 _ => {}
             }

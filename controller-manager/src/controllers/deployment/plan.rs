@@ -1,4 +1,4 @@
-//! Plans the next actions for a Deployment: the decisions in order, with one scaling step at a time.
+//! Plans the next actions for a Deployment, one scaling step at a time.
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -45,7 +45,8 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     step.plan()
 }
 
-/// As in Kubernetes, a Deployment that selects everything only gets a warning and its observed generation.
+/// Handles a selector that matches everything. As in Kubernetes, this only records a warning and updates the observed
+/// generation.
 fn selecting_all(deployment: &Deployment) -> Plan {
     let message = "This deployment is selecting all pods. A non-empty selector is required.".to_owned();
     let mut actions = vec![record(deployment, EventType::Warning, "SelectingAll", message)];
@@ -68,9 +69,9 @@ struct Reconciliation<'a> {
     limits: Limits,
     timing: &'a Timing,
     now: Timestamp,
-    /// Oldest first.
+    /// The Deployment's ReplicaSets, oldest first.
     owned: Vec<Arc<ReplicaSet>>,
-    /// Index of the new one in `owned`.
+    /// Index of the new ReplicaSet in `owned`.
     new: Option<usize>,
 }
 
@@ -100,7 +101,7 @@ impl Reconciliation<'_> {
         self.new.map(|place| self.owned[place].as_ref())
     }
 
-    /// Oldest first.
+    /// Returns the old ReplicaSets, oldest first.
     fn old_sets(&self) -> impl Iterator<Item = &ReplicaSet> {
         self.owned.iter().enumerate().filter(|(place, _)| Some(*place) != self.new).map(|(_, set)| set.as_ref())
     }
@@ -110,7 +111,7 @@ impl Reconciliation<'_> {
         (0..self.owned.len()).filter(|place| size(&self.owned[*place]) > 0).collect()
     }
 
-    /// Whether the number of replicas has changed while a ReplicaSet is active.
+    /// Returns whether `spec.replicas` has changed since an active ReplicaSet was last resized.
     fn is_scaling_event(&self) -> bool {
         let noted = |set: &ReplicaSet| set.metadata.annotations.get(DESIRED).and_then(|text| text.parse::<i32>().ok());
         self.owned.iter().any(|set| size(set) > 0 && noted(set).is_some_and(|desired| desired != self.limits.desired))
@@ -164,8 +165,8 @@ impl Reconciliation<'_> {
         }
     }
 
-    /// Returns the index of the new ReplicaSet. If there is none, plans to create it with its first replicas. If its
-    /// name is taken, plans to count a collision instead, so that the next hash differs.
+    /// Returns the index of the new ReplicaSet, and plans its creation if it does not exist. If its name is taken,
+    /// returns `Err` with a plan that increments the collision count, which changes the hash.
     fn with_new(
         &self,
         sets: &mut Vec<Arc<ReplicaSet>>,
@@ -196,7 +197,7 @@ impl Reconciliation<'_> {
         Ok(place)
     }
 
-    /// Reports that the last attempt to create the new ReplicaSet failed. It is retried all the same.
+    /// Reports that the previous attempt to create the new ReplicaSet failed. The creation is still retried.
     fn creation_failed(&self, name: &str) -> Vec<Action> {
         const REASON: &str = "ReplicaSetCreateError";
         let Some(failure) = &self.observed.failure else { return Vec::new() };
@@ -212,7 +213,7 @@ impl Reconciliation<'_> {
         actions
     }
 
-    /// Plans a size for a ReplicaSet, and notes the totals it was decided for. Returns true if the size changes.
+    /// Resizes a ReplicaSet and updates its replica annotations. Returns `true` if the size changes.
     fn resize(&self, set: &mut Arc<ReplicaSet>, wanted: i32, actions: &mut Vec<Action>) -> bool {
         let before = size(set);
         if before == wanted {
@@ -235,15 +236,16 @@ impl Reconciliation<'_> {
         }
     }
 
-    /// Plans a size for a ReplicaSet as `resize` does, but updates the noted totals even if the size stays. With one
-    /// active ReplicaSet, Kubernetes leaves the old note and takes it for a scaling event for ever (kubernetes 102551).
+    /// Like [`Self::resize`], but updates the replica annotations even if the size is unchanged. With one active
+    /// ReplicaSet, Kubernetes keeps the stale annotations and detects a scaling event forever (Kubernetes issue
+    /// 102551).
     fn resize_and_note(&self, set: &mut Arc<ReplicaSet>, wanted: i32, actions: &mut Vec<Action>) {
         if !self.resize(set, wanted, actions) {
             self.note_sizes(set, wanted, actions);
         }
     }
 
-    /// Handles a Deployment that is paused or being scaled: nothing rolls out, but sizes are adjusted.
+    /// Adjusts the ReplicaSet sizes of a paused or scaled Deployment, without advancing the rollout.
     fn scale_only(&self) -> Plan {
         let mut actions = Vec::new();
         let mut sets = self.owned.clone();
@@ -281,7 +283,7 @@ impl Reconciliation<'_> {
     fn scale_in_proportion(&self, sets: &mut [Arc<ReplicaSet>], active: &mut [usize], actions: &mut Vec<Action>) {
         let allowed = if self.limits.desired > 0 { self.limits.max_total() } else { 0 };
         let total = total(active.iter().map(|place| size(&sets[*place])));
-        // Largest first; among equals, the newer grows first and the older shrinks first.
+        // Sort largest first. On a tie, the newer ReplicaSet grows first and the older ReplicaSet shrinks first.
         active.sort_by_key(|place| {
             let age = i32::try_from(*place).unwrap_or(i32::MAX);
             (Reverse(size(&sets[*place])), if allowed > total { age.saturating_neg() } else { age })
@@ -302,7 +304,7 @@ impl Reconciliation<'_> {
         }
     }
 
-    /// Adds the status after the actions, as far as it is known now.
+    /// Completes the plan by appending a status update, based on the planned ReplicaSets.
     fn finish(
         &self,
         mut actions: Vec<Action>,
@@ -358,7 +360,8 @@ impl Reconciliation<'_> {
     }
 }
 
-/// Whether to update the rollout's progress in the status. It is not updated while paused or only scaled.
+/// Whether to update the `Progressing` condition. It is not updated while the Deployment is paused or only being
+/// scaled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Estimate {
     Yes,

@@ -1,19 +1,21 @@
-//! Scaling in the middle of a rollout: every ReplicaSet grows or shrinks in proportion to its size.
+//! Proportional scaling: when a Deployment is scaled during a rollout, each ReplicaSet changes in proportion to its
+//! size.
 
 use squall_api::counts::total;
 
-/// An active ReplicaSet, largest first.
+/// An active ReplicaSet. Callers list these largest first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Part {
     /// `spec.replicas`.
     pub spec: i32,
-    /// The total that was allowed when it got that size; 0 if unknown.
+    /// The total that was allowed when the ReplicaSet was last resized, or 0 if unknown.
     pub max_before: i32,
-    /// Number of dispensable replicas: the unavailable ones of an old ReplicaSet.
+    /// Number of replicas that can be removed without losing availability: the unavailable replicas of an old
+    /// ReplicaSet.
     pub unmissed: i32,
 }
 
-/// Returns the new sizes. `allowed` is the total that is allowed now.
+/// Returns the new size of each ReplicaSet. `allowed` is the total that is allowed now.
 #[must_use]
 pub fn scale(parts: &[Part], allowed: i32) -> Vec<i32> {
     let mut parts = parts.to_vec();
@@ -21,8 +23,8 @@ pub fn scale(parts: &[Part], allowed: i32) -> Vec<i32> {
     share(&parts, allowed)
 }
 
-/// Removes dispensable replicas first; the rest then shrinks in proportion. Kubernetes shrinks all in proportion,
-/// available or not (kubernetes 119536).
+/// Removes expendable replicas before the remainder is scaled down proportionally. Kubernetes scales down available and
+/// unavailable replicas alike (Kubernetes issue 119536).
 fn give_up_unmissed(parts: &mut [Part], allowed: i32) {
     let total = total(parts.iter().map(|part| part.spec));
     let excess = total.saturating_sub(allowed).max(0);
@@ -33,7 +35,7 @@ fn give_up_unmissed(parts: &mut [Part], allowed: i32) {
         left = left.saturating_sub(down);
     }
     let given_up = excess.saturating_sub(left);
-    // No base may be smaller than the remaining total, or a part would grow now.
+    // `max_before` must not be smaller than the remaining total, or the ReplicaSet would grow.
     for part in parts.iter_mut().filter(|part| given_up > 0 && part.max_before > 0) {
         part.max_before = part.max_before.max(total).saturating_sub(given_up).max(1);
     }
@@ -62,7 +64,7 @@ fn share(parts: &[Part], allowed: i32) -> Vec<i32> {
     sizes
 }
 
-/// Returns the proportional change of a part, rounded half away from zero as in Kubernetes.
+/// Returns the proportional change of a ReplicaSet's size, rounded half away from zero as in Kubernetes.
 fn fraction(part: &Part, allowed: i32) -> i32 {
     if part.max_before == 0 {
         return 0;
@@ -90,7 +92,7 @@ mod tests {
         assert_eq!(scale(&parts(&[8, 5], 13), 7), [4, 3]);
     }
 
-    /// Kubernetes 119536: an old ReplicaSet kept its broken pod, and another lost a good one.
+    /// Kubernetes issue 119536: an old ReplicaSet kept its broken pod while another ReplicaSet lost a healthy pod.
     #[test]
     fn what_is_not_available_shrinks_first() {
         let sets = |unmissed: [i32; 3]| {
@@ -101,7 +103,7 @@ mod tests {
         assert_eq!(scale(&sets([3, 1, 0]).collect::<Vec<_>>(), 6), [4, 1, 1], "nothing is removed when scaling up");
     }
 
-    /// Kubernetes 28145, 29357: scaling in the middle of a rollout went wrong when it was resumed.
+    /// Kubernetes issues 28145 and 29357: a rollout that was scaled midway misbehaved when it was resumed.
     #[test]
     fn every_small_scaling_adds_up_to_what_is_allowed() {
         for before in every_three() {
@@ -111,12 +113,12 @@ mod tests {
         }
     }
 
-    /// All combinations of three ReplicaSets, largest first, with any number of dispensable replicas.
+    /// Returns all combinations of three ReplicaSets, largest first, with any number of expendable replicas.
     fn every_three() -> Vec<[Part; 3]> {
         let mut all = Vec::new();
         for (first, second, third) in (0..=6).flat_map(|a| (0..=a).flat_map(move |b| (0..=b).map(move |c| (a, b, c)))) {
             let total = first + second + third;
-            // The noted totals may differ: maxSurge was different when one of the sets was sized.
+            // The annotated totals can differ if `maxSurge` changed after one of the ReplicaSets was resized.
             let notes = [total, total + 1, total + 3].into_iter().filter(|max| *max > 0);
             let low = (total - 4).max(1);
             let differing = [[low, total, low], [total, low, low]].into_iter().filter(|_| total > 0);
@@ -142,8 +144,8 @@ mod tests {
         let is_less_noted = before.iter().any(|part| part.max_before < total);
         assert!((is_less_noted && !gives_up) || after.iter().sum::<i32>() == allowed, "{}", context());
         if !is_noted && !gives_up {
-            // If the noted totals are not the actual one, Kubernetes shrinks some sets while others grow. If they are
-            // smaller, the sum may exceed what is allowed.
+            // If the annotated totals differ from the actual total, Kubernetes shrinks some ReplicaSets while others
+            // grow. If they are smaller, the sum can exceed the limit.
             return;
         }
         let right_way =

@@ -1,4 +1,4 @@
-//! The ReplicaSet of a new version, and the annotations that number and describe versions.
+//! Builds the ReplicaSet for a new template, and maintains its revision and replica annotations.
 
 use std::collections::BTreeMap;
 
@@ -6,15 +6,15 @@ use squall_api::apps::v1::{Deployment, ReplicaSet, ReplicaSetSpec};
 use squall_api::revision::{DESIRED, HASH_LABEL, MAX_REPLICAS, OWN_ANNOTATIONS, REVISION, REVISION_HISTORY, revision};
 use squall_api::{hash, meta};
 
-/// Maximum length of the list of earlier revisions; the oldest are dropped first.
+/// Maximum length of the revision history annotation. The oldest revisions are dropped first.
 const MAX_HISTORY_CHARS: usize = 2_000;
 
-/// Returns the revision of the newest template: one more than any old one.
+/// Returns the revision for the newest template, which is one more than the highest old revision.
 pub fn next_revision<'a>(old: impl Iterator<Item = &'a ReplicaSet>) -> i64 {
     old.map(revision).max().unwrap_or(0).saturating_add(1)
 }
 
-/// The name that a Deployment gives to the ReplicaSet of its template.
+/// Returns the name of the ReplicaSet for the Deployment's current template.
 pub fn name_of_new(deployment: &Deployment) -> String {
     let hash = hash::pod_template_hash(&deployment.spec.template, deployment.status.collision_count);
     let name = &deployment.metadata.name;
@@ -46,7 +46,7 @@ pub fn new_replica_set(deployment: &Deployment, revision: i64, replicas: i32, ma
     set
 }
 
-/// Notes the totals that the size of a ReplicaSet was decided for.
+/// Records the desired and maximum replica counts that a ReplicaSet's size is based on.
 pub fn set_sizes(annotations: &mut BTreeMap<String, String>, desired: i32, max_replicas: i32) {
     annotations.insert(DESIRED.to_owned(), desired.to_string());
     annotations.insert(MAX_REPLICAS.to_owned(), max_replicas.to_string());
@@ -57,7 +57,7 @@ fn copy_annotations(deployment: &Deployment, annotations: &mut BTreeMap<String, 
     annotations.extend(copied.map(|(key, value)| (key.clone(), value.clone())));
 }
 
-/// Returns the new ReplicaSet with up-to-date annotations and `minReadySeconds`; `None` if nothing changes.
+/// Returns the new ReplicaSet with updated annotations and `minReadySeconds`, or `None` if it is already up to date.
 pub fn synced(deployment: &Deployment, set: &ReplicaSet, revision_now: i64) -> Option<ReplicaSet> {
     let mut synced = set.clone();
     let annotations = &mut synced.metadata.annotations;

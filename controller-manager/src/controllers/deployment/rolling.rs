@@ -1,8 +1,9 @@
-//! The arithmetic of a rolling update, on plain numbers.
+//! The arithmetic of a rolling update: (1) [`new_size`] scales up the new ReplicaSet, and (2) [`old_sizes`] scales down
+//! the old ReplicaSets.
 //!
-//! An example with 3 replicas, maxSurge 1 and maxUnavailable 0: the total may be 3+1=4, so the new set starts with 1
-//! (1). No old replica may go until that one is available: 4-3-1=0 (2). Then 4-3-0=1 may go (2), which makes room for
-//! the next new one (1).
+//! For example, with 3 replicas, `maxSurge: 1` and `maxUnavailable: 0`, the total can be 3+1=4, so the new ReplicaSet
+//! starts with 1 replica (1). While that replica is unavailable, 4-3-1=0 old replicas can be removed (2). Once it is
+//! available, 4-3-0=1 can be removed (2), which allows the next new replica (1).
 
 use squall_api::counts;
 pub use squall_api::limits::Limits;
@@ -18,14 +19,15 @@ pub struct Sizes {
 
 impl Sizes {
     /// Creates the sizes of a ReplicaSet with `spec` requested and `reported` available replicas. Available replicas
-    /// beyond `spec` are already due to be deleted and do not count. Kubernetes counts them, and may delete too many.
+    /// beyond `spec` are about to be deleted, so they are not counted. Kubernetes counts them and can delete too many
+    /// pods.
     #[must_use]
     pub fn of(spec: i32, reported: i32) -> Self {
         Self { spec, available: reported.min(spec) }
     }
 }
 
-/// (1) The size the new ReplicaSet should have now; `total` is the sum over all ReplicaSets.
+/// (1) Returns the next size of the new ReplicaSet. `total` is the sum of the sizes of all ReplicaSets.
 #[must_use]
 pub fn new_size(limits: &Limits, new: i32, total: i32) -> i32 {
     if new > limits.desired {
@@ -35,7 +37,7 @@ pub fn new_size(limits: &Limits, new: i32, total: i32) -> i32 {
     if room <= 0 { new } else { new.saturating_add(room.min(limits.desired.saturating_sub(new))) }
 }
 
-/// (2) The sizes the old ReplicaSets should have now, oldest first.
+/// (2) Returns the next sizes of the old ReplicaSets, oldest first.
 #[must_use]
 pub fn old_sizes(limits: &Limits, new: Sizes, old: &[Sizes]) -> Vec<i32> {
     let mut sizes: Vec<i32> = old.iter().map(|set| set.spec).collect();
@@ -45,14 +47,14 @@ pub fn old_sizes(limits: &Limits, new: Sizes, old: &[Sizes]) -> Vec<i32> {
     if may_go <= 0 {
         return sizes;
     }
-    // Unavailable replicas go first: they serve no requests.
+    // Remove unavailable replicas first, because they serve no requests.
     let mut left = may_go;
     for (size, set) in sizes.iter_mut().zip(old) {
         let down = left.min(set.spec.saturating_sub(set.available)).max(0);
         *size = size.saturating_sub(down);
         left = left.saturating_sub(down);
     }
-    // Then available replicas go, as long as enough stay available.
+    // Then remove available replicas, as long as enough remain available.
     let available = counts::total(old.iter().map(|set| set.available).chain([new.available]));
     let mut spare = available.saturating_sub(limits.min_available());
     for size in &mut sizes {
@@ -90,7 +92,7 @@ mod tests {
 
     #[test]
     fn what_was_given_up_already_is_not_given_up_again() {
-        // Three old replicas are requested, and two more are not reported as gone yet.
+        // The old ReplicaSet requests 3 replicas, but its status still includes 2 that are being deleted.
         let (new, old) = (Sizes::of(4, 3), Sizes::of(3, 5));
         assert_eq!(old_sizes(&limits(6, "25%", "25%"), new, &[old]), [2], "3 new and 2 old replicas are 6 minus 1");
     }
@@ -100,6 +102,6 @@ mod tests {
         let limits = limits(10, "25%", "25%");
         let (new, old) = (Sizes { spec: 5, available: 0 }, Sizes { spec: 8, available: 8 });
         assert_eq!(old_sizes(&limits, new, &[old]), [8]);
-        assert_eq!(old_sizes(&limits, old, &[Sizes { spec: 5, available: 0 }]), [0], "and an undo removes it at once");
+        assert_eq!(old_sizes(&limits, old, &[Sizes { spec: 5, available: 0 }]), [0], "a rollback removes the bad version immediately");
     }
 }

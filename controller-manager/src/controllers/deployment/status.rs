@@ -1,4 +1,4 @@
-//! The status of a Deployment: the counts, and the conditions with their reasons.
+//! Computes the status of a Deployment: its replica counts and conditions.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ const PAUSED: &str = "DeploymentPaused";
 /// In Kubernetes, this value means no deadline.
 const NO_DEADLINE: i32 = i32::MAX;
 
-/// Whether a Deployment has a progress deadline.
+/// Returns whether a Deployment has a progress deadline.
 pub fn has_deadline(deployment: &Deployment) -> bool {
     deployment.spec.progress_deadline_seconds.is_some_and(|seconds| seconds != NO_DEADLINE)
 }
@@ -60,12 +60,12 @@ pub fn set_progressing(status: &mut DeploymentStatus, value: &str, reason: &str,
     set_condition(status, PROGRESSING, value, reason, message, now);
 }
 
-/// Whether the status has a Progressing condition yet.
+/// Returns whether the status has a `Progressing` condition.
 pub fn has_progressing(status: &DeploymentStatus) -> bool {
     condition(status, PROGRESSING).is_some()
 }
 
-/// Notes in the status that the Deployment was paused or resumed. Returns true if the status changed.
+/// Records in the status that the Deployment was paused or resumed. Returns `true` if the status changed.
 pub fn note_pause(deployment: &Deployment, status: &mut DeploymentStatus, now: Timestamp) -> bool {
     let reason = condition(status, PROGRESSING).map_or("", |condition| condition.reason.as_str());
     if !has_deadline(deployment) || reason == TIMED_OUT {
@@ -81,7 +81,7 @@ pub fn note_pause(deployment: &Deployment, status: &mut DeploymentStatus, now: T
     true
 }
 
-/// Returns the status with new counts and an up-to-date Available condition. Other conditions stay as they were.
+/// Returns the status with updated counts and an updated `Available` condition. Other conditions are unchanged.
 pub fn counted(
     deployment: &Deployment,
     sets: &[&ReplicaSet],
@@ -112,7 +112,7 @@ pub fn counted(
     status
 }
 
-/// Whether the rollout is complete, according to the counts.
+/// Returns whether the counts show that the rollout is complete.
 pub fn is_complete(deployment: &Deployment, status: &DeploymentStatus) -> bool {
     let desired = deployment.spec.replicas.unwrap_or(1);
     status.updated_replicas == desired
@@ -149,7 +149,7 @@ pub fn estimate_progress(
         return None;
     }
     if has_progressed(status, &deployment.status) {
-        // The deadline starts again, even with the same reason.
+        // Progress resets the deadline, even if the reason is unchanged.
         let before = condition(status, PROGRESSING)
             .filter(|before| before.status == "True")
             .map(|before| before.last_transition_time);
@@ -182,7 +182,7 @@ fn has_progressed(new: &DeploymentStatus, old: &DeploymentStatus) -> bool {
         || new.available_replicas > old.available_replicas
 }
 
-/// Copies the ReplicaFailure condition from the ReplicaSets; the new one takes precedence.
+/// Copies the `ReplicaFailure` condition from the ReplicaSets. The new ReplicaSet takes precedence.
 pub fn note_failure(status: &mut DeploymentStatus, sets: &[&ReplicaSet], new: Option<&ReplicaSet>, now: Timestamp) {
     let failure = |set: &ReplicaSet| {
         set.status.conditions.iter().find(|c| c.r#type == REPLICA_FAILURE && c.status == "True").cloned()

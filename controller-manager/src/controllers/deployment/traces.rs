@@ -1,4 +1,4 @@
-//! Golden traces: the (old, new) sizes during rollouts with ReplicaSets that change their size at once.
+//! Golden traces of the (old, new) ReplicaSet sizes during rollouts. The simulated ReplicaSets resize immediately.
 
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use super::world::World;
 use super::{Observed, plan};
 use crate::runtime::Action;
 
-/// Rolls to v2. `available` lists the number of available new replicas after each time the rollout has settled.
+/// Rolls out v2 and returns the trace. Each entry of `available` is the number of available new replicas for one round.
 fn roll(replicas: i32, surge: &str, unavailable: &str, available: &[i32]) -> String {
     let mut world = World::new(replicas, surge, unavailable);
     world.settle(|_| true);
@@ -21,7 +21,7 @@ fn roll(replicas: i32, surge: &str, unavailable: &str, available: &[i32]) -> Str
     world.trace.join(" ")
 }
 
-/// Each trace was observed on Kubernetes 1.36: the sizes of the old and the new ReplicaSet after each change.
+/// Each trace was observed on Kubernetes 1.36. It lists the sizes of the old and the new ReplicaSet after each change.
 #[test]
 fn rollouts_take_the_steps_of_kubernetes() {
     let one_by_one = [1, 2, 3];
@@ -41,7 +41,8 @@ fn rollouts_take_the_steps_of_kubernetes() {
     }
 }
 
-/// As above, with v4 applied at half of v2. Kubernetes 28145, 98457: a rollover counted the same pods twice.
+/// Like the previous test, but v4 is applied halfway through the rollout of v2. Kubernetes issues 28145 and 98457: a
+/// rollover counted the same pods twice.
 #[test]
 fn a_rollover_takes_the_steps_of_kubernetes() {
     let mut world = World::new(10, "25%", "25%");
@@ -122,8 +123,8 @@ fn a_paused_rollout_stays_and_scales_in_proportion() {
     assert_eq!(world.trace.last().unwrap(), "0,10");
 }
 
-/// Kubernetes 119536: one of three ReplicaSets is old and broken when the Deployment shrinks by one replica. Kubernetes
-/// removes a good replica.
+/// Kubernetes issue 119536: a Deployment with three ReplicaSets, one of them old and broken, is scaled down by one
+/// replica. Kubernetes removes a healthy replica.
 #[test]
 fn the_broken_old_version_shrinks_before_the_new_one() {
     let mut world = World::new(5, "0", "1");

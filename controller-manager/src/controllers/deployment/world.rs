@@ -1,4 +1,4 @@
-//! For tests: simulates a Deployment with ReplicaSets that change their size at once.
+//! Test simulation of a Deployment whose ReplicaSets resize immediately.
 
 use std::sync::Arc;
 
@@ -44,7 +44,7 @@ impl World {
         self.deployment.metadata.generation += 1;
     }
 
-    /// Plans and acts until nothing changes any more and every replica that may become available is available.
+    /// Runs until nothing changes and every ReplicaSet that `may_become_available` accepts is fully available.
     pub fn settle(&mut self, may_become_available: impl Fn(&ReplicaSet) -> bool) {
         for _ in 0..200 {
             self.seconds += 1;
@@ -52,10 +52,10 @@ impl World {
                 return;
             }
         }
-        unreachable!("does not settle: {:?}", self.trace);
+        unreachable!("the Deployment did not settle: {:?}", self.trace);
     }
 
-    /// Plans and acts once. Returns true if there was anything to do.
+    /// Reconciles once. Returns `true` if the plan had any action.
     pub fn step(&mut self) -> bool {
         let observed = Observed {
             deployment: Arc::new(self.deployment.clone()),
@@ -99,7 +99,8 @@ impl World {
         acted
     }
 
-    /// Makes one more replica available, of the oldest ReplicaSet that waits for one. Returns false if there is none.
+    /// Makes one more replica available in the oldest ReplicaSet that has an unavailable replica. Returns `false` if
+    /// there is none.
     pub fn one_more_available(&mut self, may: impl Fn(&ReplicaSet) -> bool) -> bool {
         let waiting = |set: &&mut ReplicaSet| set.status.available_replicas < set.status.replicas && may(set);
         let Some(set) = self.sets.iter_mut().find(waiting) else { return false };
@@ -116,7 +117,7 @@ impl World {
         }
     }
 
-    /// Sets the available replicas of the newest ReplicaSet to one number after another, and settles after each.
+    /// Sets the available replicas of the newest ReplicaSet to each of `counts` in turn, and settles after each.
     pub fn becomes_available(&mut self, numbers: &[i32]) {
         for number in numbers {
             let newest = self.sets.last_mut().unwrap();

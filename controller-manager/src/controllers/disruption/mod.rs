@@ -1,5 +1,7 @@
-//! Disruption budgets: keeps their status, by which evictions go. `scale` finds how many pods there should be, and `stale`
-//! takes back what pods say that were not disrupted after all.
+//! The disruption controller, which maintains the PodDisruptionBudget status that the Eviction API relies on.
+//!
+//! `scale` finds the expected number of pods. `stale` resets the `DisruptionTarget` condition of pods that were not
+//! disrupted after all.
 
 mod scale;
 mod stale;
@@ -17,27 +19,26 @@ use squall_process::Timing;
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Precedes the name of a pod in a key. No budget has such a name.
+/// The prefix of a key that names a pod. It cannot collide with the name of a PodDisruptionBudget.
 const POD: &str = "pods/";
-/// Keeps the status of budgets up to date.
+/// Keeps the status of PodDisruptionBudgets up to date.
 pub struct DisruptionController {
-    /// The timing of the cluster.
     pub timing: Timing,
 }
 
 /// The observed state of a key.
 pub enum Observed {
-    /// A budget.
+    /// A PodDisruptionBudget.
     Budget(Covered),
-    /// A pod that may wrongly say that it will be disrupted.
+    /// A pod whose `DisruptionTarget` condition may be stale.
     Pod(Arc<Pod>),
 }
 
-/// A budget and its pods.
+/// A PodDisruptionBudget and the pods that it selects.
 pub struct Covered {
     budget: Arc<PodDisruptionBudget>,
     pods: Vec<Arc<Pod>>,
-    /// The number of pods that their controllers want, or why nobody knows it.
+    /// The number of pods that the pods' controllers expect, or the reason why it cannot be determined.
     wanted: Result<Wanted, String>,
 }
 
@@ -57,7 +58,7 @@ impl Controller for DisruptionController {
                 let pod = caches.pods.get(&meta.namespace, &meta.name).filter(|pod| stale::target(pod).is_some());
                 budgets().chain(pod.map(|pod| key_of(&pod))).collect()
             }
-            // These may have a scale, which determines the expected number of pods.
+            // These kinds can have a scale subresource, which determines the expected number of pods.
             CachedKind::Deployment
             | CachedKind::ReplicaSet
             | CachedKind::ReplicationController
@@ -88,7 +89,7 @@ impl Controller for DisruptionController {
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
         match observed {
             Observed::Budget(covered) => plan(&covered, now),
-            // Kubernetes: after two minutes.
+            // Kubernetes also resets the condition after two minutes.
             Observed::Pod(pod) => stale::plan(&pod, self.timing.seconds(120), now),
         }
     }
@@ -140,7 +141,7 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    /// Returns the reason of the event and the status that a plan writes.
+    /// Returns the event reason and the status that the plan writes.
     fn planned(before: &PodDisruptionBudget, pods: usize, wanted: Result<Wanted, String>) -> Option<(String, Value)> {
         let ready = json!({"status": {"conditions": [{"type": "Ready", "status": "True"}]}});
         let pods = std::iter::repeat_n(Arc::new(serde_json::from_value(ready).unwrap()), pods).collect();
@@ -195,7 +196,7 @@ mod tests {
             };
             let Some(Action::UpdateStatus(object)) = plan(&covered(&before), Timestamp::UNIX_EPOCH).actions.pop()
             else {
-                unreachable!("nothing is written")
+                unreachable!("expected a status update")
             };
             before = PodDisruptionBudget::try_from(*object).unwrap();
             assert_eq!(plan(&covered(&before), Timestamp::UNIX_EPOCH), Plan::default());

@@ -1,4 +1,4 @@
-//! Finds how many pods the controller of a pod wants: any object with a scale counts.
+//! Finds the replica count of a pod's controller, which can be any object with a scale subresource.
 
 use squall_api::disruption::{Scale, scaled};
 use squall_api::kinds::CustomObject;
@@ -7,8 +7,8 @@ use squall_api::{Kind, Object};
 
 use crate::runtime::Caches;
 
-/// Returns the scale that decides about the pods of a controller; `None` if the controller is gone. The error says why it
-/// has none.
+/// Returns the scale that determines the number of pods of a controller, or `None` if the controller has been deleted.
+/// Fails if the controller has no scale.
 pub fn of_controller(caches: &Caches, namespace: &str, owner: &OwnerReference) -> Result<Option<Scale>, String> {
     let Some(kind) = caches.kind_of(&owner.api_version, &owner.kind) else {
         return Err(format!("no matches for kind {:?} in version {:?}", owner.kind, owner.api_version));
@@ -48,7 +48,7 @@ fn custom_replicas(caches: &Caches, object: &CustomObject) -> Result<i32, String
     number.ok_or_else(|| format!("the spec replicas field {path:?} does not exist"))
 }
 
-/// Returns where objects of a custom kind say how many replicas they want, if they have a scale.
+/// Returns the `specReplicasPath` of a custom resource, if it has a scale subresource.
 fn path_of_replicas(caches: &Caches, kind: Kind) -> Option<String> {
     let definition = caches.definitions.get("", &kind.info().plural_group())?;
     let version = definition.spec.versions.iter().find(|version| version.name == kind.info().version)?;
@@ -62,7 +62,8 @@ mod tests {
     use serde_json::json;
     use squall_api::apps::v1::{Deployment, ReplicaSet};
 
-    /// A Deployment with one of its ReplicaSets, one that lost its Deployment, one of a Rollout, and a StatefulSet.
+    /// Returns caches with a Deployment and its ReplicaSet, a ReplicaSet whose Deployment is deleted, a ReplicaSet
+    /// owned by a Rollout, and a StatefulSet.
     fn caches() -> Caches {
         let caches = Caches::new();
         let meta = |name: &str| json!({"namespace": "a", "name": name, "uid": name});

@@ -1,4 +1,4 @@
-//! Pods that were to be disrupted and are still there: after a while, their condition no longer says that they go.
+//! Resets the `DisruptionTarget` condition of pods that still exist some time after they were marked for disruption.
 
 use std::time::Duration;
 
@@ -11,15 +11,15 @@ use crate::runtime::{Action, Plan};
 
 const TARGET: &str = "DisruptionTarget";
 
-/// Returns the condition that says that the pod will be disrupted, if it may be outdated. Kubernetes: one that a kubelet has
-/// set never is, since the pod may take its time to end.
+/// Returns the pod's `DisruptionTarget` condition if it can become stale. As in Kubernetes, a condition set by the
+/// kubelet never becomes stale, because the pod may take a long time to terminate.
 pub fn target(pod: &Pod) -> Option<&PodCondition> {
     pod_condition(pod, TARGET).filter(|condition| {
         condition.status == "True" && condition.reason != "TerminationByKubelet" && is_pod_active(pod)
     })
 }
 
-/// Takes the condition back when it is older than `lasting`.
+/// Sets the condition to `False` once it is older than `timeout`.
 pub fn plan(pod: &Pod, lasting: Duration, now: Timestamp) -> Plan {
     let Some(condition) = target(pod) else { return Plan::default() };
     let left = timing::left(lasting, condition.last_transition_time.timestamp(), now);

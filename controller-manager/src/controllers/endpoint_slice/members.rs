@@ -1,4 +1,4 @@
-//! The pods behind a service as endpoints, grouped by the ports that they serve on.
+//! Converts the pods behind a Service to endpoints, grouped by their ports.
 
 use std::collections::BTreeMap;
 
@@ -14,7 +14,8 @@ pub struct Group {
     pub endpoints: Vec<Endpoint>,
 }
 
-/// Returns the endpoints of unfinished pods with an address. Pods may have different numbers for a named port.
+/// Returns the endpoints of the non-terminal pods that have an IP address, grouped by ports. A named port can have a
+/// different number in each pod.
 pub fn groups<'a>(service: &Service, pods: impl Iterator<Item = &'a Pod>) -> Vec<Group> {
     let mut groups: BTreeMap<Vec<(String, i32)>, Group> = BTreeMap::new();
     for pod in pods.filter(|pod| !pod.status.pod_ip.is_empty() && !is_pod_terminal(pod)) {
@@ -41,7 +42,7 @@ pub fn target(port: &ServicePort, pod: &Pod) -> Option<i32> {
     }
 }
 
-/// Returns the name that a pod has within its service, if it has one there.
+/// Returns the pod's hostname, if its subdomain is this Service.
 pub fn hostname(service: &Service, pod: &Pod) -> Option<String> {
     let is_there = !pod.spec.hostname.is_empty()
         && pod.spec.subdomain == service.metadata.name

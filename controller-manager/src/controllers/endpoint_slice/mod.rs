@@ -1,4 +1,4 @@
-//! EndpointSlices: which pods back a service, and whether they are ready.
+//! The EndpointSlice controller, which publishes the pods behind each Service and their readiness.
 
 pub mod members;
 mod plan;
@@ -18,7 +18,7 @@ pub(super) const SERVICE_NAME: &str = "kubernetes.io/service-name";
 pub(super) const MANAGED_BY: &str = "endpointslice.kubernetes.io/managed-by";
 const MANAGER: &str = "endpointslice-controller.k8s.io";
 
-/// Rest after a reconciliation, for each hundred pods of the service.
+/// Delay after a reconciliation, per 100 pods of the Service.
 const REST: Duration = Duration::from_millis(1);
 
 /// Keeps the EndpointSlices of services up to date.
@@ -67,7 +67,7 @@ impl Controller for EndpointSliceController {
     }
 }
 
-/// Returns the services that a change of a service or of a pod affects.
+/// Returns the Services affected by a change to a Service or a pod.
 pub fn services_of(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
     let mut keys = Vec::new();
     for meta in change.both() {
@@ -91,19 +91,19 @@ pub fn services_of(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
 
 fn plan(observed: &Observed) -> Plan {
     let service = observed.service.as_ref();
-    // The endpoints of services without a selector are managed by others.
+    // The endpoints of a Service without a selector are managed externally.
     if !is_managed(service) {
         return Plan::default();
     }
     let ours = |slice: &&EndpointSlice| slice.metadata.labels.get(MANAGED_BY).is_some_and(|by| by == MANAGER);
     let slices: Vec<&EndpointSlice> = observed.slices.iter().map(AsRef::as_ref).filter(ours).collect();
     let groups = members::groups(service, observed.pods.iter().map(AsRef::as_ref));
-    // Among a thousand pods some are always changing, and each reconciliation reads them all.
+    // Each reconciliation reads all pods, and in a large Service some pod is always changing, so limit the rate.
     let rest = REST.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
     Plan { rest, ..Plan::of(plan::reconcile(service, groups, &slices)) }
 }
 
-/// Whether our controllers manage the endpoints of the service.
+/// Returns whether the endpoint controllers manage the Service's endpoints.
 pub fn is_managed(service: &Service) -> bool {
     !service.spec.selector.is_empty()
         && service.spec.r#type != "ExternalName"
@@ -137,7 +137,7 @@ mod tests {
         Arc::new(service)
     }
 
-    /// A service and its slices, with every write applied at once.
+    /// A Service and its slices. Writes are applied immediately.
     struct World {
         service: Arc<Service>,
         slices: Vec<EndpointSlice>,
@@ -201,7 +201,7 @@ mod tests {
         assert_eq!(world.settle(all(250)), 0);
         let mut changed = all(250);
         changed[120] = pod(120, false, false);
-        assert_eq!(world.settle(changed), 1, "only its own slice is written");
+        assert_eq!(world.settle(changed), 1, "only the changed pod's slice is written");
         assert_eq!((world.settle(all(251)), world.sizes()), (2, vec![100, 100, 51]));
         assert_eq!((world.settle(all(100)), world.sizes()), (2, vec![100]));
         assert_eq!((world.settle(vec![]), world.sizes()), (1, vec![0]));

@@ -1,5 +1,5 @@
-//! Updates the slices of a service with as few writes as possible: endpoints stay in their slice, new ones fill slices
-//! with room, and a slice is created only when none has room.
+//! Updates the slices of a Service with as few writes as possible. Existing endpoints stay in their slice, new
+//! endpoints fill existing slices, and a slice is created only when all slices are full.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -25,7 +25,7 @@ pub fn reconcile(service: &Service, groups: Vec<Group>, slices: &[&EndpointSlice
     for group in groups {
         let (mine, others): (Vec<_>, Vec<_>) = left.into_iter().partition(|slice| slice.ports == group.ports);
         left = others;
-        // An empty placeholder slice takes the first endpoints that come.
+        // Reuse an empty placeholder slice for the first endpoints.
         let placeholder = left.iter().position(|slice| mine.is_empty() && slice.endpoints.is_empty());
         let mine = placeholder.map(|at| vec![left.remove(at)]).unwrap_or(mine);
         actions.extend(fill(service, group, &mine));
@@ -73,7 +73,7 @@ fn fill(service: &Service, group: Group, slices: &[&EndpointSlice]) -> Vec<Actio
     actions
 }
 
-/// Sets the labels of a slice of the service.
+/// Sets the labels of a slice from its Service.
 fn dress(slice: &mut EndpointSlice, service: &Service) {
     let labels = &mut slice.metadata.labels;
     labels.clone_from(&service.metadata.labels);

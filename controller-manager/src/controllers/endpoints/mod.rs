@@ -1,4 +1,5 @@
-//! Endpoints, the older form of EndpointSlices: one object per service, which older clients still read.
+//! The Endpoints controller. Endpoints is the predecessor of EndpointSlice, with one object per Service, and older
+//! clients still read it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,14 +17,14 @@ use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, 
 const MANAGED_BY: &str = "endpoints.kubernetes.io/managed-by";
 const MANAGER: &str = "endpoint-controller";
 const HEADLESS: &str = "service.kubernetes.io/headless";
-/// Maximum number of addresses. As in Kubernetes, more are left out, and an annotation reports it.
+/// Maximum number of addresses. As in Kubernetes, a longer list is truncated and marked with an annotation.
 const MOST: usize = 1_000;
 const OVER_CAPACITY: &str = "endpoints.kubernetes.io/over-capacity";
 
 /// Keeps the Endpoints of services up to date.
 pub struct EndpointsController;
 
-/// The observed state of a service, which may already be gone.
+/// The observed state of a Service, which may have been deleted.
 pub struct Observed {
     service: Option<Arc<Service>>,
     pods: Vec<Arc<Pod>>,
@@ -107,7 +108,7 @@ fn plan(observed: &Observed) -> Option<Action> {
     }
 }
 
-/// Returns the addresses in order, grouped by their ports, and whether some had to be left out.
+/// Returns the sorted addresses grouped by their ports, and whether the list was truncated.
 fn subsets(service: &Service, pods: &[Arc<Pod>]) -> (Vec<EndpointSubset>, bool) {
     let publish = service.spec.publish_not_ready_addresses;
     let serves = |pod: &&Arc<Pod>| {

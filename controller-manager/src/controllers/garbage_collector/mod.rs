@@ -14,36 +14,36 @@ use crate::runtime::{Caches, Controller, Key, Known, ObjectChange, ObjectRef, Pl
 const FOREGROUND: &str = "foregroundDeletion";
 const ORPHAN: &str = "orphan";
 
-/// Deletes or orphans dependents when their owners go.
+/// Deletes or orphans dependents when their owners are deleted.
 pub struct GarbageCollector;
 
-/// An object with owners, or with one of our finalizers.
+/// An object that has owners or a garbage collector finalizer.
 pub struct Item {
     object: Object,
     /// Each owner that it references, and the state of that owner.
     owners: Vec<(OwnerReference, Owner)>,
-    /// The references whose uid is that of an object in another namespace.
+    /// The owner references whose UID belongs to an object in another namespace.
     elsewhere: Vec<OwnerReference>,
-    /// Objects that reference it as an owner.
+    /// The objects that reference this object as an owner.
     dependents: Vec<Object>,
-    /// Whether it waits for itself: for dependents that wait for theirs, round to it.
+    /// Whether the object is part of a cycle of foreground deletions that wait for each other.
     waits_for_itself: bool,
 }
 
-/// The state of an owner. Kubernetes looks it up by its kind, in the namespace of the dependent, by its name and uid.
+/// The state of an owner. As in Kubernetes, an owner is looked up by kind, name and UID in the dependent's namespace.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Owner {
-    /// It exists.
+    /// The owner exists.
     Solid,
-    /// It is gone, or another object has its kind and name.
+    /// The owner is deleted, or a different object has its kind and name.
     Gone,
-    /// It is deleted in the foreground and waits for its dependents to go first, this one included.
+    /// The owner is being deleted in the foreground and waits for its dependents, including this object.
     Waiting,
-    /// It has not been seen, but the cache of its kind may be older than the object that references it.
+    /// The owner has not been observed, but the cache of its kind may be older than the dependent.
     Unseen,
-    /// Nobody knows its kind, for now or for ever.
+    /// The owner's kind is not defined, at least not yet.
     UnknownKind,
-    /// It is in a namespace and the dependent is not, so that no lookup can find it.
+    /// The owner's kind is namespaced but the dependent is cluster-scoped, so the lookup cannot succeed.
     Invalid,
 }
 
@@ -62,7 +62,7 @@ fn has(meta: &ObjectMeta, finalizer: &str) -> bool {
     meta.finalizers.iter().any(|name| name == finalizer)
 }
 
-/// Whether the object is being deleted in the foreground, that is, after its dependents.
+/// Returns whether the object is being deleted in the foreground, that is, after its dependents.
 fn is_waiting(meta: &ObjectMeta) -> bool {
     meta.deletion_timestamp.is_some() && has(meta, FOREGROUND)
 }
@@ -78,7 +78,7 @@ impl Controller for GarbageCollector {
         match (change.old.as_deref(), change.new.as_deref()) {
             (old, Some(new)) => {
                 if old.is_none() {
-                    // Dependents that were seen before it may name it wrongly.
+                    // Dependents that were observed before this object may have an invalid reference to it.
                     keys.extend(dependents(new).iter().map(key));
                 }
                 let finalizing = new.deletion_timestamp.is_some() && (has(new, FOREGROUND) || has(new, ORPHAN));
@@ -89,7 +89,7 @@ impl Controller for GarbageCollector {
                 if is_waiting(new) && !old.is_some_and(is_waiting) {
                     keys.extend(dependents(new).iter().map(key));
                 }
-                // Another object took its name before we saw the deletion.
+                // The object was deleted and recreated with the same name between two events.
                 if let Some(old) = old.filter(|old| old.uid != new.uid) {
                     keys.extend(dependents(old).iter().map(key));
                 }
@@ -97,7 +97,7 @@ impl Controller for GarbageCollector {
             (Some(gone), None) => keys.extend(dependents(gone).iter().map(key)),
             (None, None) => {}
         }
-        // An owner that waits for this object may have nothing left to wait for.
+        // An owner that was waiting for this object may no longer be blocked.
         for owner in change.old.iter().flat_map(|old| &old.owner_references) {
             if let Known::At(object_ref) = caches.graph.find(&owner.uid)
                 && caches.meta(object_ref.kind, &object_ref.namespace, &object_ref.name, is_waiting) == Some(true)
@@ -118,7 +118,7 @@ impl Controller for GarbageCollector {
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Item> {
         let object_ref = object_ref(key, caches)?;
-        // Most objects are in order: do not copy them.
+        // Most objects need no action, so avoid cloning them.
         let is_in_order = |meta: &ObjectMeta| {
             let solid = |owner: &OwnerReference| state(owner, meta, caches) == Owner::Solid;
             meta.deletion_timestamp.is_none() && meta.owner_references.iter().all(solid)
@@ -149,7 +149,7 @@ impl Controller for GarbageCollector {
     }
 }
 
-/// Whether a chain of dependents, each deleted in the foreground, leads from an object back to it.
+/// Returns whether a chain of dependents, each being deleted in the foreground, leads from an object back to itself.
 fn waits_for_itself(uid: &str, caches: &Caches) -> bool {
     let mut seen = HashSet::new();
     let mut next = caches.graph.dependents(uid);
@@ -181,7 +181,7 @@ fn state(owner: &OwnerReference, dependent: &ObjectMeta, caches: &Caches) -> Own
             _ => Owner::Solid,
         },
         Known::At(_) | Known::Gone => Owner::Gone,
-        // A cache that has passed the revision of the dependent would show its owner.
+        // If the cache has reached the dependent's revision, it would contain the owner.
         Known::Unseen if caches.reached(kind) >= revision(dependent) => Owner::Gone,
         Known::Unseen => Owner::Unseen,
     }
@@ -208,7 +208,8 @@ mod tests {
         ObjectMeta { namespace: namespace.to_owned(), name: name.to_owned(), uid, ..ObjectMeta::default() }
     }
 
-    /// A config map `a/here`, one that waits for its dependents, one that is gone, and a namespace.
+    /// Returns caches with an existing ConfigMap `a/here`, a ConfigMap that waits for its dependents, a deleted
+    /// ConfigMap, and a namespace.
     fn caches() -> Caches {
         let caches = Caches::new();
         let mut waiting = meta("a", "waiting");
@@ -227,7 +228,7 @@ mod tests {
     #[test]
     fn an_owner_is_looked_up_by_kind_namespace_name_and_uid() {
         let caches = caches();
-        // The namespace of the dependent and its revision; the owner's kind, name and uid.
+        // Columns: the dependent's namespace and revision; the owner's kind, name and UID; the expected state.
         for (namespace, revision, kind, name, uid, expected) in [
             ("a", "9", "ConfigMap", "here", "a/here", Owner::Solid),
             ("a", "9", "ConfigMap", "waiting", "a/waiting", Owner::Waiting),

@@ -9,10 +9,10 @@ use squall_api::metav1::v1::OwnerReference;
 use super::{FOREGROUND, Item, ORPHAN, Owner, has};
 use crate::runtime::{Action, Plan};
 
-/// Delay before an owner that has not been seen is looked up again. Watches report their progress every few seconds:
-/// sooner or later it is known to exist or to be gone.
+/// Delay before an unobserved owner is looked up again. Watches report progress every few seconds, so the owner is
+/// eventually known to exist or to be deleted.
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
-/// The same for an owner of an unknown kind, which somebody may define.
+/// Delay before an owner of an unknown kind is looked up again, in case the kind has been defined.
 const LOOK_FOR_KIND: Duration = Duration::from_secs(30);
 
 /// Decides what to do with an object (Kubernetes: `attemptToDeleteItem`).
@@ -22,7 +22,7 @@ pub fn plan(item: &Item) -> Plan {
         return Plan::of(let_go(item));
     }
     let is_any = |wanted: Owner| item.owners.iter().any(|(_, state)| *state == wanted);
-    // Kubernetes decides nothing before it has looked up every owner.
+    // As in Kubernetes, do nothing until the state of every owner is known.
     for (undecided, again) in [(Owner::Unseen, LOOK_AGAIN), (Owner::UnknownKind, LOOK_FOR_KIND)] {
         if is_any(undecided) {
             return Plan { wake_after: Some(again), ..Plan::default() };
@@ -47,12 +47,14 @@ pub fn plan(item: &Item) -> Plan {
         () if has(meta, FOREGROUND) => "Foreground",
         () => "Background",
     };
-    // An object that got other owners meanwhile must stay: its cache may lag behind that of its owner.
+    // Delete only if unchanged. The object's cache may lag behind its owner's cache, and the object may have gained
+    // another owner.
     plan.actions.push(Action::DeleteUnchanged { object: Box::new(item.object.clone()), propagation });
     plan
 }
 
-/// Completes the deletion of an object: orphans its dependents, or drops its finalizer once none blocks it.
+/// Completes the deletion of an object: orphans its dependents, or removes the foreground finalizer once no dependent
+/// blocks the deletion.
 fn let_go(item: &Item) -> Vec<Action> {
     let meta = item.object.meta();
     if has(meta, ORPHAN) {
@@ -66,7 +68,7 @@ fn let_go(item: &Item) -> Vec<Action> {
         return vec![Action::Together(freed.collect()), without_finalizer(&item.object, ORPHAN)];
     }
     if item.waits_for_itself && meta.owner_references.iter().any(|owner| owner.block_owner_deletion == Some(true)) {
-        // Kubernetes breaks such a circle in the same way: the object no longer holds its owners.
+        // Break the cycle as Kubernetes does, by no longer blocking the deletion of the object's owners.
         let free = |owner: &OwnerReference| OwnerReference { block_owner_deletion: Some(false), ..owner.clone() };
         let owners = meta.owner_references.iter().map(free).collect();
         return vec![Action::SetOwners { object: Box::new(item.object.clone()), owners }];
@@ -157,7 +159,7 @@ mod tests {
         assert!(
             matches!(&plan(&far).actions[..], [Action::Record(event), Action::DeleteUnchanged { .. }] if event.reason == "OwnerRefInvalidNamespace")
         );
-        // An object outside of namespaces stays for ever.
+        // A cluster-scoped object with a namespaced owner is never deleted.
         far.owners.extend(item(&[Owner::Invalid], 0).owners);
         assert!(matches!(&plan(&far).actions[..], [Action::Record(_)]));
     }
@@ -167,7 +169,7 @@ mod tests {
         let mut going = item(&[], 2);
         going.object.meta_mut().deletion_timestamp = Some(Time { seconds: 1, nanos: 0 });
         going.object.meta_mut().uid = "me".to_owned();
-        assert!(plan(&going).actions.is_empty(), "finalizers of others stay");
+        assert!(plan(&going).actions.is_empty(), "other finalizers are kept");
         going.object.meta_mut().finalizers.push(ORPHAN.to_owned());
         assert!(matches!(&plan(&going).actions[..], [Action::Together(freed), Action::Update(_)] if freed.len() == 2));
         going.object.meta_mut().finalizers = vec![FOREGROUND.to_owned()];
@@ -175,16 +177,16 @@ mod tests {
         let blocking =
             OwnerReference { uid: "me".to_owned(), block_owner_deletion: Some(true), ..OwnerReference::default() };
         going.dependents[0].meta_mut().owner_references.push(blocking);
-        assert!(plan(&going).actions.is_empty(), "a dependent is still there");
+        assert!(plan(&going).actions.is_empty(), "a dependent still blocks the deletion");
         going.waits_for_itself = true;
         going.object.meta_mut().owner_references.push(OwnerReference {
             uid: "dependent".to_owned(),
             block_owner_deletion: Some(true),
             ..OwnerReference::default()
         });
-        let [Action::SetOwners { owners, .. }] = &plan(&going).actions[..] else { unreachable!("it waits for itself") };
+        let [Action::SetOwners { owners, .. }] = &plan(&going).actions[..] else { unreachable!("expected the cycle to be broken") };
         assert_eq!(owners[0].block_owner_deletion, Some(false));
         going.object.meta_mut().owner_references.clone_from(owners);
-        assert!(plan(&going).actions.is_empty(), "it is unblocked once");
+        assert!(plan(&going).actions.is_empty(), "the cycle is broken only once");
     }
 }

@@ -1,5 +1,5 @@
-//! Every small load: each state that up to four pods can be in. More load never leads to fewer pods, and no pods go while
-//! those that are measured have too much to do.
+//! Exhaustive test of the replica calculation for up to four pods. More load never results in fewer replicas, and the
+//! target is never scaled down while the measured pods are overloaded.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -12,7 +12,7 @@ use squall_process::Timing;
 
 use super::replicas::{Load, Sample, Target, Tolerances};
 
-/// The state of a pod: what it uses of the 100m that it requests, or why that is not known.
+/// The state of a pod: its usage of the 100m that it requests, or the reason why the usage is unknown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Uses(i64),
@@ -42,7 +42,7 @@ fn pod(name: &str, state: State) -> Arc<Pod> {
     Arc::new(pod)
 }
 
-/// Returns the number of pods to have; `None` if no pod is measured.
+/// Returns the proposed replica count, or `None` if no pod has metrics.
 fn proposal(states: &[State], target: Target) -> Option<i32> {
     let pods: Vec<Arc<Pod>> = NAMES.iter().zip(states).map(|(name, state)| pod(name, *state)).collect();
     let now = Timestamp::UNIX_EPOCH;
@@ -81,7 +81,7 @@ fn check(states: &[State], target: Target, wanted: i64) {
             let mut busier = states.to_vec();
             busier[place] = more;
             let more = proposal(&busier, target).unwrap();
-            assert!(more >= replicas, "{states:?} needs {replicas} for {target:?}, and {busier:?} only {more}");
+            assert!(more >= replicas, "{states:?} needs {replicas} for {target:?}, but {busier:?} needs only {more}");
         }
     }
 }

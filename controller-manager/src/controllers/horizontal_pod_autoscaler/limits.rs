@@ -1,5 +1,5 @@
-//! Limits how fast an autoscaler follows its metrics: the bounds of its specification, windows in which the most cautious
-//! recommendation counts, and policies for the speed of each direction.
+//! Limits the replica count that the metrics recommend, using the autoscaler's minimum and maximum, its stabilization
+//! windows and its scaling policies.
 
 use std::time::Duration;
 
@@ -9,11 +9,10 @@ use squall_process::Timing;
 
 use super::memory::Memory;
 
-/// How many seconds the largest recommendation counts, unless the specification says it (Kubernetes:
-/// `--horizontal-pod-autoscaler-downscale-stabilization`).
+/// The default scale-down stabilization window (Kubernetes: `--horizontal-pod-autoscaler-downscale-stabilization`).
 const CAUTION: i64 = 300;
 
-/// The size that the metrics ask for, and the allowed one.
+/// The current replica count, the count that the metrics recommend, and the allowed range.
 #[derive(Debug, Clone, Copy)]
 pub struct Wish {
     pub current: i32,
@@ -25,13 +24,13 @@ pub struct Wish {
 /// The reason and the message of a condition.
 pub type Because = (&'static str, &'static str);
 
-/// The size to have now.
+/// The replica count after stabilization and limits.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Verdict {
     pub replicas: i32,
-    /// Whether recent recommendations changed it.
+    /// Explains whether recent recommendations changed the count.
     pub stability: Because,
-    /// Whether a bound or a policy changed it.
+    /// Whether the allowed range or a policy changed the count.
     pub is_limited: bool,
     pub limit: Because,
 }
@@ -53,7 +52,7 @@ const DOWN_STABILIZED: Because = (
     "recent recommendations were higher than current one, applying the highest recent recommendation",
 );
 
-/// Decides how far to follow a wish.
+/// Applies stabilization and rate limits to a [`ScaleRequest`].
 pub struct Limits<'a> {
     pub memory: &'a Memory,
     pub behavior: Option<&'a HorizontalPodAutoscalerBehavior>,
@@ -62,7 +61,7 @@ pub struct Limits<'a> {
 }
 
 impl Limits<'_> {
-    /// Returns the size to have now.
+    /// Returns the replica count to scale to.
     pub fn apply(&self, wish: Wish) -> Verdict {
         let (stable, because) = match self.behavior {
             None => (self.largest(wish.desired, CAUTION), DOWN_STABILIZED),
@@ -85,7 +84,8 @@ impl Limits<'_> {
         self.memory.recommended(self.timing.seconds(seconds), self.now).fold(desired, i32::min)
     }
 
-    /// Grows to the smallest recommendation of one window, and shrinks to the largest of another one.
+    /// Scales up to the lowest recommendation in the scale-up window, or down to the highest recommendation in the
+    /// scale-down window.
     fn stabilized(&self, wish: Wish, behavior: &HorizontalPodAutoscalerBehavior) -> (i32, Because) {
         let seconds = |rules: &Option<HpaScalingRules>| rules.as_ref()?.stabilization_window_seconds.map(i64::from);
         let up = self.smallest(wish.desired, seconds(&behavior.scale_up).unwrap_or(0));
@@ -96,7 +96,7 @@ impl Limits<'_> {
 
     fn by_policies(&self, wish: Wish, behavior: &HorizontalPodAutoscalerBehavior) -> (i32, Because) {
         if wish.desired > wish.current {
-            // A target that older policies let grow too fast does not shrink for that.
+            // Do not scale down just because previous policies allowed the target to grow faster.
             let fastest = self.reach(wish.current, behavior.scale_up.as_ref(), Direction::Up).max(wish.current);
             let (most, because) = if wish.max > fastest { (fastest, UP_LIMIT) } else { (wish.max, TOO_MANY) };
             if wish.desired > most {
@@ -112,7 +112,7 @@ impl Limits<'_> {
         (wish.desired, IN_RANGE)
     }
 
-    /// Returns the size that the policies of a direction let it reach now.
+    /// Returns the furthest replica count that the policies allow in one direction.
     fn reach(&self, current: i32, rules: Option<&HpaScalingRules>, direction: Direction) -> i32 {
         let Some(rules) = rules else { return current };
         let sizes = rules.policies.iter().map(|policy| self.reach_by(current, policy, direction));
@@ -125,7 +125,7 @@ impl Limits<'_> {
         chosen.unwrap_or(current)
     }
 
-    /// A policy counts from the size at the beginning of its period.
+    /// Returns the furthest replica count that one policy allows, relative to the count at the start of its period.
     fn reach_by(&self, current: i32, policy: &HpaScalingPolicy, direction: Direction) -> i32 {
         let period: Duration = self.timing.seconds(policy.period_seconds.into());
         let start = current.saturating_sub(self.memory.changed(period, self.now));
@@ -133,7 +133,7 @@ impl Limits<'_> {
         match (policy.r#type.as_str(), direction) {
             ("Pods", Direction::Up) => start.saturating_add(policy.value),
             ("Pods", Direction::Down) => start.saturating_sub(policy.value),
-            // Rounded so that a small part is still a change.
+            // Round so that a small percentage still changes the count.
             (_, Direction::Up) => (f64::from(start) * (1.0 + part)).ceil() as i32,
             (_, Direction::Down) => (f64::from(start) * (1.0 - part)) as i32,
         }
@@ -146,7 +146,7 @@ enum Direction {
     Down,
 }
 
-/// Without policies, the size doubles at most in a look, or becomes four.
+/// Applies the default limit: one reconciliation can at most double the replica count, or raise it to four.
 fn by_default(wish: Wish) -> (i32, Because) {
     let fastest = wish.current.saturating_mul(2).max(4);
     let (most, because) = if wish.max > fastest { (fastest, UP_LIMIT) } else { (wish.max, TOO_MANY) };

@@ -1,22 +1,24 @@
-//! The memory of an autoscaler from one look to the next: its recommendations, and how it has changed the size.
+//! The state that an autoscaler keeps between reconciliations: its recent recommendations and scale events.
 
 use std::time::Duration;
 
 use jiff::Timestamp;
 use squall_api::timing::left;
 
-/// The memory of one autoscaler. As in Kubernetes, it ends with the process.
+/// The history of one autoscaler. As in Kubernetes, it is not persisted.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Memory {
     recommendations: Vec<(Timestamp, i32)>,
-    /// By how much the size was changed; negative if it shrank.
+    /// The time and size of each change. The size is negative for a scale-down.
     changes: Vec<(Timestamp, i32)>,
-    /// The time, the old and the new size of the last change. It counts once the object has the new size.
+    /// The time, old size and new size of the last requested change. It is added to `changes` once the target has the
+    /// new size.
     asked: Option<(Timestamp, i32, i32)>,
 }
 
 impl Memory {
-    /// Begins a look at an object of this size. Without a memory, the size is the first recommendation.
+    /// Records the target's current size at the start of a reconciliation. If the history is empty, the size becomes
+    /// the first recommendation.
     pub fn begin(&mut self, size: i32, now: Timestamp) {
         if let Some((at, old, _)) = self.asked.take().filter(|(_, _, new)| *new == size) {
             self.changes.push((at, size.saturating_sub(old)));
@@ -26,24 +28,24 @@ impl Memory {
         }
     }
 
-    /// Notes what the metrics recommend, and forgets what is older than a window can be.
+    /// Records a recommendation, and drops entries older than `max_age`.
     pub fn recommend(&mut self, size: i32, now: Timestamp, longest: Duration) {
         self.recommendations.retain(|(at, _)| !left(longest, *at, now).is_zero());
         self.changes.retain(|(at, _)| !left(longest, *at, now).is_zero());
         self.recommendations.push((now, size));
     }
 
-    /// Notes a change that is about to be made.
+    /// Records a change that is about to be requested.
     pub fn ask(&mut self, old: i32, new: i32, now: Timestamp) {
         self.asked = Some((now, old, new));
     }
 
-    /// Returns the recommendations of the last while.
+    /// Returns the recommendations within the last `window`.
     pub fn recommended(&self, window: Duration, now: Timestamp) -> impl Iterator<Item = i32> {
         self.recommendations.iter().filter(move |(at, _)| !left(window, *at, now).is_zero()).map(|(_, size)| *size)
     }
 
-    /// Returns by how much the size has changed in the last while.
+    /// Returns the net change in size within the last `period`.
     pub fn changed(&self, period: Duration, now: Timestamp) -> i32 {
         let recent = self.changes.iter().filter(|(at, _)| !left(period, *at, now).is_zero());
         recent.fold(0, |sum, (_, change)| sum.saturating_add(*change))
@@ -64,7 +66,7 @@ mod tests {
         memory.begin(6, at(15));
         memory.ask(6, 9, at(15));
         memory.begin(6, at(30));
-        assert_eq!(memory.changed(minute, at(30)), 4, "the second one failed");
+        assert_eq!(memory.changed(minute, at(30)), 4, "the second change failed");
         assert_eq!(memory.changed(minute, at(60)), 0);
         assert_eq!(memory.recommended(minute, at(30)).collect::<Vec<_>>(), [2]);
         memory.recommend(5, at(70), minute);

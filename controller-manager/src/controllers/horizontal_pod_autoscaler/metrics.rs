@@ -1,6 +1,7 @@
-//! Reads the metrics of an autoscaler's specification: how many pods each asks for, or why that is unknown.
+//! Evaluates the metrics in an autoscaler's spec. Each metric yields a desired replica count or an error.
 //!
-//! Only resources are measured. Any other metric has the error of a cluster without an adapter that serves it.
+//! Only resource metrics are supported. Other metric types fail with the error that Kubernetes reports when no metrics
+//! adapter is installed.
 
 use std::collections::BTreeMap;
 
@@ -17,23 +18,23 @@ use super::replicas::{Load, Proposal, Sample, Target};
 const NO_CUSTOM: &str =
     "unable to fetch metrics from custom metrics API: no custom metrics API (custom.metrics.k8s.io) registered";
 
-/// The size that a metric asks for.
+/// The replica count that one metric recommends.
 pub struct Reading {
     pub replicas: i32,
-    /// The name of the metric in a sentence.
+    /// The description of the metric, for messages.
     pub name: String,
     pub status: MetricStatus,
 }
 
-/// Why a metric asks for nothing.
+/// The reason why a metric could not be evaluated.
 pub struct Failure {
     pub reason: &'static str,
     pub message: String,
-    /// The same, with the metric that it is about.
+    /// `message`, prefixed with the metric that failed.
     pub summary: String,
 }
 
-/// Reads one metric. `load` has everything but the samples.
+/// Evaluates one metric. `load` must be complete except for its samples.
 pub fn read(spec: &MetricSpec, observed: &Observed, load: &Load<'_>) -> Result<Reading, Failure> {
     if let Some(source) = &spec.resource {
         let resource = source.name.as_str();
@@ -111,7 +112,7 @@ fn of_resource(
     Ok((replicas, name, current))
 }
 
-/// Returns what each pod used of a resource, as far as that was measured.
+/// Returns each pod's usage of a resource, for the pods that have metrics.
 fn samples<'a>(
     observed: &'a Observed,
     resource: &str,
@@ -183,7 +184,7 @@ fn of_external(source: &ExternalMetricSource, namespace: &str) -> Failure {
     Failure { reason: "FailedGetExternalMetric", message, summary }
 }
 
-/// Kubernetes writes the selector as Go does.
+/// Formats a selector like Go's generated `String` method, as Kubernetes does in this message.
 fn go_form(selector: &LabelSelector) -> String {
     let labels: String = selector.match_labels.iter().map(|(key, value)| format!("{key}: {value},")).collect();
     let expressions = selector.match_expressions.iter().map(|one| {

@@ -1,7 +1,8 @@
-//! The horizontal pod autoscaler: changes the number of pods of an object with a scale by what its pods use.
+//! The HorizontalPodAutoscaler controller, which scales an object based on the resource usage of its pods.
 //!
-//! `plan` makes the decisions in order. `scale` finds what to scale, `usage` and `requests` say what pods use and want,
-//! `metrics` and `replicas` calculate how many a load needs, and `limits` decides how fast to follow, by `memory`.
+//! `plan` drives one reconciliation. `scale` finds the target, and `usage` and `requests` read what its pods use and
+//! request. `metrics` and `replicas` calculate the desired replica count, and `limits` restricts the rate of change
+//! using `history`.
 
 #[cfg(test)]
 mod every_load;
@@ -38,19 +39,19 @@ use usage::{Usage, Usages};
 
 use crate::runtime::{CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// How long it may take to read the usage of pods.
+/// Timeout for reading pod metrics.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 /// Scales objects by the usage of their pods.
 pub struct HorizontalPodAutoscalerController {
     timing: Timing,
     memories: Mutex<HashMap<Key, Memory>>,
-    /// What was read for the next look at an autoscaler.
+    /// The metrics fetched for the next reconciliation of each autoscaler.
     usages: Mutex<HashMap<Key, Usages>>,
 }
 
 impl HorizontalPodAutoscalerController {
-    /// Creates a controller that remembers nothing yet.
+    /// Creates a controller with no scaling history.
     pub fn new(timing: Timing) -> Self {
         Self { timing, memories: Mutex::default(), usages: Mutex::default() }
     }
@@ -60,15 +61,15 @@ impl HorizontalPodAutoscalerController {
 #[derive(Debug, Clone)]
 pub struct Observed {
     pub autoscaler: HorizontalPodAutoscaler,
-    /// The scale of its target, or why there is none.
+    /// The scale of the target, or the error from reading it.
     pub scale: Result<Scale, String>,
     /// The pods that the scale selects.
     pub pods: Vec<Arc<Pod>>,
     pub usage: Usages,
-    /// Names of other autoscalers with some of the same pods.
+    /// The names of other autoscalers that select some of the same pods.
     pub rivals: Vec<String>,
     pub memory: Memory,
-    /// The error of the last attempt, if it failed.
+    /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
 }
 
@@ -136,7 +137,7 @@ impl Controller for HorizontalPodAutoscalerController {
     }
 }
 
-/// Returns the pods that a scale selects. One without a selector selects none.
+/// Returns the pods that a scale selects. An empty selector selects no pods.
 fn selected(caches: &Caches, namespace: &str, scale: &Scale) -> Vec<Arc<Pod>> {
     let Ok(selector) = Selector::parse(&scale.selector) else { return Vec::new() };
     if selector.is_everything() {

@@ -1,4 +1,4 @@
-//! Plans the next actions for an autoscaler: the decisions in the order of Kubernetes (`reconcileAutoscaler`).
+//! Plans the next actions for an autoscaler, in the same order as Kubernetes' `reconcileAutoscaler`.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -22,14 +22,14 @@ use super::scale::Scale;
 use super::status::{ABLE, ACTIVE, LIMITED, set};
 use crate::runtime::{Action, Plan};
 
-/// How many seconds there are between two looks (Kubernetes: `--horizontal-pod-autoscaler-sync-period`).
+/// Time between two reconciliations (Kubernetes: `--horizontal-pod-autoscaler-sync-period`).
 const PERIOD: i64 = 15;
-/// The longest window that a specification can have, in seconds.
+/// The longest stabilization window that a spec can have.
 const LONGEST: i64 = 3_600;
 /// Kubernetes: `--horizontal-pod-autoscaler-tolerance`.
 const TOLERANCE: f64 = 0.1;
 
-/// Decides what to do for an autoscaler, and what to remember of it.
+/// Returns the plan for an autoscaler and its updated history.
 pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> (Plan, Memory) {
     let autoscaler = &observed.autoscaler;
     let status = autoscaler.status.clone();
@@ -45,7 +45,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> (Plan, Memo
     };
     let Look { status, mut actions, memory, .. } = look;
     let stored = (status != autoscaler.status).then(|| store(autoscaler, status));
-    // A change that failed is on record before it is tried again. Any other is on record once it is made.
+    // After a failed change, write the status before retrying. Otherwise, write the status after the change succeeds.
     let (first, second) = if observed.failure.is_some() { (stored, last) } else { (last, stored) };
     actions.extend(first.into_iter().chain(second));
     let period = timing.seconds(PERIOD);
@@ -56,19 +56,19 @@ fn store(autoscaler: &HorizontalPodAutoscaler, status: HorizontalPodAutoscalerSt
     Action::UpdateStatus(Box::new(HorizontalPodAutoscaler { status, ..autoscaler.clone() }.into()))
 }
 
-/// One look at an autoscaler.
+/// One reconciliation of an autoscaler.
 struct Look<'a> {
     observed: &'a Observed,
     timing: &'a Timing,
     now: Timestamp,
-    /// The status to have after it.
+    /// The new status.
     status: HorizontalPodAutoscalerStatus,
     /// The events to record.
     actions: Vec<Action>,
     memory: Memory,
 }
 
-/// A size, and what leads to it.
+/// A desired replica count, with the reason and the metrics behind it.
 struct Size {
     replicas: i32,
     reason: String,
@@ -88,7 +88,7 @@ impl Look<'_> {
         set(&mut self.status, kind, holds, reason, message, self.now);
     }
 
-    /// Decides about the size of the target. Returns the action that changes it.
+    /// Decides the replica count of the target. Returns the action that changes it, if any.
     fn scale(&mut self, scale: &Scale) -> Option<Action> {
         let message = "the HPA controller was able to get the target's current scale";
         self.set(ABLE, true, "SucceededGetScale", message.to_owned());
@@ -142,7 +142,7 @@ impl Look<'_> {
         }
     }
 
-    /// Returns the size that the metrics lead to; `None` if they say too little.
+    /// Returns the replica count that the metrics recommend, or `None` if there are not enough metrics.
     fn by_metrics(&mut self, scale: &Scale, min: i32, max: i32) -> Option<Size> {
         if let Err(problem) = self.check_selector(scale) {
             self.status.current_metrics.clear();
@@ -165,7 +165,7 @@ impl Look<'_> {
         Some(Size { replicas: verdict.replicas, reason, metrics })
     }
 
-    /// Reports a selector by which no load can be attributed to the target.
+    /// Reports an error if the selector is empty or overlaps with that of another autoscaler.
     fn check_selector(&mut self, scale: &Scale) -> Result<(), String> {
         if scale.selector.is_empty() {
             let problem = "selector is required".to_owned();
@@ -186,8 +186,9 @@ impl Look<'_> {
         Ok(())
     }
 
-    /// Reads all metrics. Returns the largest number of replicas that one asks for, with its name, and what each showed.
-    /// `None` if they say too little: with an unknown one, the target does not shrink.
+    /// Evaluates all metrics. Returns the highest replica count with the name of its metric, and the status of each
+    /// metric. Returns `None` if there are not enough metrics; the target is never scaled down while a metric is
+    /// unknown.
     fn read_metrics(&mut self, current: i32) -> Option<((i32, String), Vec<MetricStatus>)> {
         let observed = self.observed;
         let specs = &observed.autoscaler.spec.metrics;

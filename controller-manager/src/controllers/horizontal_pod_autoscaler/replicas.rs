@@ -1,7 +1,7 @@
-//! Calculates how many pods a load needs (Kubernetes: `replica_calculator.go`).
+//! Calculates the replica count that a load needs (Kubernetes: `replica_calculator.go`).
 //!
-//! A pod that was not measured, or has just started, counts as what slows the change down: as idle when more pods would
-//! be needed, and as busy when fewer would do.
+//! Pods that have no metrics or have just started dampen the change. They count as idle when scaling up, and pods
+//! without metrics count as busy when scaling down.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,24 +15,24 @@ use squall_process::Timing;
 
 use super::requests;
 
-/// How many seconds after its start the load of a processor may be that of starting (Kubernetes:
+/// How long after a pod's start its CPU usage may be caused by initialization (Kubernetes:
 /// `--horizontal-pod-autoscaler-cpu-initialization-period`).
 const STARTING: i64 = 300;
-/// How many seconds after its start a pod may become unready without having been ready (Kubernetes:
+/// A pod that became unready within this time of its start is assumed never to have been ready (Kubernetes:
 /// `--horizontal-pod-autoscaler-initial-readiness-delay`).
 const FIRST_READY: i64 = 30;
 
-/// The measured usage of one pod, in thousandths.
+/// The measured usage of one pod, in milli-units.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sample {
     pub value: i64,
-    /// The end of the measurement.
+    /// The end of the measurement window.
     pub time: Timestamp,
-    /// Its length.
+    /// The length of the measurement window.
     pub window: Duration,
 }
 
-/// By how much a load may differ from its target without a change, as a part of the target.
+/// How far usage can deviate from its target without scaling, as a fraction of the target.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Tolerances {
     pub up: f64,
@@ -42,51 +42,51 @@ pub struct Tolerances {
 /// The usage that pods should have on average.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Target {
-    /// So many thousandths each.
+    /// A usage per pod, in milli-units.
     Average(i64),
-    /// So many hundredths of what they request.
+    /// A percentage of the pods' requests.
     Percentage(i32),
 }
 
-/// How many pods a load needs.
+/// The replica count that a load needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Proposal {
     pub replicas: i32,
-    /// The average usage of the measured pods, in thousandths.
+    /// The average usage of the measured pods, in milli-units.
     pub average: i64,
-    /// The same in hundredths of what they request, if the target is.
+    /// The average usage as a percentage of requests, if the target is a percentage.
     pub percentage: Option<i32>,
 }
 
 /// The load of the pods of an autoscaler.
 pub struct Load<'a> {
     pub pods: &'a [Arc<Pod>],
-    /// By the name of the pod.
+    /// The samples, by pod name.
     pub samples: BTreeMap<&'a str, Sample>,
     pub resource: &'a str,
     /// The container that was measured; `None` for whole pods.
     pub container: Option<&'a str>,
-    /// How many pods are wanted now.
+    /// The current replica count.
     pub wanted: i32,
     pub tolerances: Tolerances,
     pub timing: &'a Timing,
     pub now: Timestamp,
 }
 
-/// How a pod counts.
+/// How a pod is treated in the calculation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Role {
     Measured,
     Unready,
     Unmeasured,
-    /// It is about to end, or has failed.
+    /// The pod is terminating or has failed.
     Leaving,
 }
 
-/// The usage of pods, by their names.
+/// Amounts by pod name.
 type Values<'a> = BTreeMap<&'a str, i64>;
 
-/// The load compared with its target: 1 means that it is met.
+/// The usage compared with its target. A ratio of 1 means that the target is met exactly.
 struct Comparison {
     ratio: f64,
     average: i64,
@@ -151,22 +151,22 @@ impl Load<'_> {
         }
     }
 
-    /// Whether the load of a pod's processor may be that of its start.
+    /// Returns whether the pod's CPU usage may be caused by initialization.
     fn is_starting(&self, pod: &Pod, sample: &Sample) -> bool {
         let (Some(ready), Some(start)) = (pod_condition(pod, "Ready"), pod.status.start_time) else { return true };
         let (is_unready, since) = (ready.status == "False", ready.last_transition_time.timestamp());
         let seconds = |seconds| self.timing.seconds(seconds);
         if left(seconds(STARTING), start.timestamp(), self.now).is_zero() {
-            // It has never been ready.
+            // The pod has never been ready.
             is_unready && !left(seconds(FIRST_READY), start.timestamp(), since).is_zero()
         } else {
-            // The measurement began before it was ready.
+            // The measurement started before the pod was ready.
             is_unready || !left(sample.window, since, sample.time).is_zero()
         }
     }
 }
 
-/// Compares what pods use with what they should.
+/// Compares the pods' usage with the target.
 fn compare(values: &Values<'_>, target: Target, requests: &Values<'_>) -> Result<Comparison, String> {
     let used = total(values.values());
     let average = used.checked_div(i64::try_from(values.len()).unwrap_or(i64::MAX)).unwrap_or(0);
@@ -187,7 +187,7 @@ fn total<'a>(amounts: impl Iterator<Item = &'a i64>) -> i64 {
     amounts.fold(0, |sum, amount| sum.saturating_add(*amount))
 }
 
-/// Returns what a pod counts for that was not measured when fewer pods would do.
+/// Returns the usage to assume for a pod without metrics when scaling down.
 fn busy(name: &str, target: Target, requests: &Values<'_>) -> i64 {
     match target {
         Target::Average(wanted) => wanted,
@@ -197,7 +197,7 @@ fn busy(name: &str, target: Target, requests: &Values<'_>) -> i64 {
     }
 }
 
-/// Returns how many pods meet the target if so many have this load.
+/// Returns the replica count that meets the target, given the usage `ratio` across `pods` pods.
 fn needed(ratio: f64, pods: usize) -> i32 {
     (ratio * pods as f64).ceil() as i32
 }

@@ -1,4 +1,5 @@
-//! The requests of pods, as an autoscaler compares them with their usage. Unlike the scheduler, it asks each container.
+//! Reads the resource requests that an autoscaler compares with usage. Unlike the scheduler, the autoscaler requires a
+//! request on every container.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +7,8 @@ use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_spec::{is_sidecar, pod_requests};
 use squall_api::quantity;
 
-/// Returns how much of a resource each pod requests, by name, in thousandths. With a container, only that one counts. The
-/// error names a container that requests none.
+/// Returns each pod's request for a resource in milli-units, by pod name. If `container` is set, only that container
+/// counts. Fails if a container has no request for the resource.
 pub fn of<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     resource: &str,

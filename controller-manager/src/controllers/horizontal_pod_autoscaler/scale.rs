@@ -1,4 +1,4 @@
-//! The scale of the object that an autoscaler changes: any kind that has one counts.
+//! Reads the scale of an autoscaler's target, which can be any kind with a scale subresource.
 
 use serde_json::Value;
 use squall_api::apiextensions::v1::CustomResourceSubresourceScale;
@@ -9,17 +9,17 @@ use squall_api::{Kind, Object};
 
 use crate::runtime::Caches;
 
-/// How many pods an object wants, and which are its own.
+/// The desired replica count and the pod selector of an object.
 #[derive(Debug, Clone)]
 pub struct Scale {
     pub wanted: i32,
-    /// The text form; empty if the object does not say it.
+    /// The selector in string form. Empty if the object has no selector.
     pub selector: String,
     /// The object as it was read.
     pub object: Object,
 }
 
-/// Returns the scale of an object. The error says why it has none, in the words of an apiserver.
+/// Returns the scale of an autoscaler's target. Errors use the apiserver's wording.
 pub fn of(caches: &Caches, namespace: &str, target: &CrossVersionObjectReference) -> Result<Scale, String> {
     let Some(kind) = caches.kind_of(&target.api_version, &target.kind) else {
         let group = target.api_version.split_once('/').map_or("", |(group, _)| group);
@@ -35,7 +35,7 @@ pub fn of(caches: &Caches, namespace: &str, target: &CrossVersionObjectReference
     Scale::read(object, places)
 }
 
-/// Kubernetes: some kinds name the part that was asked for.
+/// Returns the not-found message. As in Kubernetes, some kinds include the subresource in it.
 fn missing(kind: Kind, name: &str) -> String {
     let info = kind.info();
     match kind {
@@ -45,7 +45,7 @@ fn missing(kind: Kind, name: &str) -> String {
     }
 }
 
-/// Returns where objects of a custom kind keep their scale, if they have one.
+/// Returns the scale subresource definition of a custom resource, if it has one.
 fn custom_scale(caches: &Caches, kind: Kind) -> Option<CustomResourceSubresourceScale> {
     let Kind::Custom(_) = kind else { return None };
     let definition = caches.definitions.get("", &kind.info().plural_group())?;
@@ -54,7 +54,7 @@ fn custom_scale(caches: &Caches, kind: Kind) -> Option<CustomResourceSubresource
 }
 
 impl Scale {
-    /// Reads the scale of an object; `places` says where a custom one keeps it.
+    /// Reads the scale of an object. `paths` locates the scale fields of a custom resource.
     pub fn read(object: Object, places: Option<CustomResourceSubresourceScale>) -> Result<Self, String> {
         let (wanted, selector) = match &object {
             Object::Deployment(one) => (one.spec.replicas, text(one.spec.selector.as_ref())),

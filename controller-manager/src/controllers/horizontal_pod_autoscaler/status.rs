@@ -8,7 +8,7 @@ use squall_api::metav1::v1::Time;
 pub const ABLE: &str = "AbleToScale";
 /// Whether there is a metric to scale by.
 pub const ACTIVE: &str = "ScalingActive";
-/// Whether a bound or a policy keeps the size from what the metrics ask for.
+/// Whether the allowed range or a policy limits the replica count that the metrics recommend.
 pub const LIMITED: &str = "ScalingLimited";
 
 /// Sets a condition. Its transition time changes only with its value.

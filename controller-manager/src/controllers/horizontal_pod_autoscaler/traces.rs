@@ -1,4 +1,4 @@
-//! Golden traces: the sizes of a Deployment under a load that its pods share, one look after the other.
+//! Golden traces of a Deployment's size after each reconciliation, under a load that its pods share.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,22 +20,22 @@ use super::usage::Usage;
 use super::{Observed, plan};
 use crate::runtime::Action;
 
-/// A Deployment whose pods are ready five seconds after they were asked for. Each requests 100m.
+/// A Deployment whose pods become ready five seconds after they are created. Each pod requests 100m of CPU.
 struct World {
     deployment: Deployment,
     autoscaler: HorizontalPodAutoscaler,
-    /// Since when each pod is ready.
+    /// The second at which each pod becomes ready.
     ready: Vec<i64>,
     memory: Memory,
     second: i64,
-    /// The usage of all pods together, in thousandths of a processor.
+    /// The total CPU usage of all pods, in millicores.
     load: i64,
-    /// The reasons of the events of the last look.
+    /// The event reasons of the last reconciliation.
     events: Vec<&'static str>,
 }
 
 impl World {
-    /// Wants half of what the pods request to be used.
+    /// Creates a simulation whose target is 50% CPU utilization.
     fn new(size: i32, spec: serde_json::Value) -> Self {
         let deployment = json!({"metadata": {"name": "web", "namespace": "default"},
             "spec": {"replicas": size, "selector": {"matchLabels": {"app": "web"}}}});
@@ -81,7 +81,7 @@ impl World {
         }
     }
 
-    /// Looks once, and carries out what was decided.
+    /// Reconciles once and applies the plan.
     fn look(&mut self, observed: &Observed) {
         let (plan, memory) = plan::plan(observed, &Timing::KUBERNETES, Timestamp::from_second(self.second).unwrap());
         self.memory = memory;
@@ -104,7 +104,7 @@ impl World {
         assert_eq!(plan.wake_after, Some(Duration::from_secs(15)));
     }
 
-    /// Looks every 15 seconds with this load. Returns the size after each look.
+    /// Reconciles every 15 seconds under `load`. Returns the size after each reconciliation.
     fn run(&mut self, load: i64, looks: usize) -> Vec<i32> {
         self.load = load;
         let look = |_| {
@@ -135,7 +135,7 @@ fn pod(index: usize, ready: i64) -> Arc<Pod> {
 #[test]
 fn a_load_is_followed_quickly_up_and_slowly_down() {
     let mut world = World::new(1, json!({}));
-    // Ten pods would do. The size doubles at most, or becomes four.
+    // The load needs ten pods, but one step can at most double the size or raise it to four.
     assert_eq!(world.run(500, 1), [4]);
     assert_eq!(world.condition("ScalingLimited"), ("True", "ScaleUpLimit"));
     assert_eq!(world.run(500, 6), [8, 10, 10, 10, 10, 10]);
@@ -181,12 +181,13 @@ fn policies_limit_the_speed_of_each_direction() {
 
 #[test]
 fn a_tolerance_can_be_narrower() {
-    assert_eq!(World::new(4, json!({})).run(216, 2), [4, 4], "8 % too much");
+    assert_eq!(World::new(4, json!({})).run(216, 2), [4, 4], "8% over the target is within the tolerance");
     let narrow = json!({"tolerance": "0.05"});
     assert_eq!(World::new(4, json!({"behavior": {"scaleUp": narrow}})).run(216, 1), [5]);
 }
 
-/// Looks at a busy world that lacks something. Returns the condition that says so, and the events.
+/// Reconciles an overloaded Deployment after `sabotage` breaks an input. Returns the reason of the given condition, and
+/// the event reasons.
 fn reported(kind: &str, lack: fn(&mut Observed)) -> (String, Vec<&'static str>) {
     let mut world = World::new(2, json!({}));
     world.load = 900;

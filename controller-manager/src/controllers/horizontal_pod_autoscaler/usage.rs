@@ -1,4 +1,4 @@
-//! The usage of pods, as `metrics.k8s.io` shows it.
+//! Pod resource usage, as reported by `metrics.k8s.io`.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -10,15 +10,15 @@ use squall_api::quantity;
 /// The usage of a pod's containers.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Usage {
-    /// The end of the measurement.
+    /// The end of the measurement window.
     pub time: Timestamp,
-    /// Its length.
+    /// The length of the measurement window.
     pub window: Duration,
-    /// By resource and container, in thousandths.
+    /// Usage in milli-units, by resource and then by container.
     pub amounts: BTreeMap<String, BTreeMap<String, i64>>,
 }
 
-/// The usage of pods by their names, or why it is not known.
+/// Usage by pod name, or the error from fetching it.
 pub type Usages = Result<BTreeMap<String, Usage>, String>;
 
 impl Usage {
@@ -35,7 +35,7 @@ impl Usage {
         Self { time: metrics.timestamp.timestamp(), window: metrics.window, amounts }
     }
 
-    /// Returns how much of a resource all containers used together; `None` if that was not measured.
+    /// Returns the total usage of a resource by all containers, or `None` if it was not measured.
     pub fn of_pod(&self, resource: &str) -> Option<i64> {
         Some(self.amounts.get(resource)?.values().fold(0, |sum: i64, amount| sum.saturating_add(*amount)))
     }

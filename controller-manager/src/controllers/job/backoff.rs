@@ -1,4 +1,5 @@
-//! How long a job waits before it replaces failed pods: 10 s after the first failure, then twice as long each time.
+//! The backoff before a Job replaces failed pods: 10 seconds after the first failure, doubling with each further
+//! failure.
 
 use std::time::Duration;
 
@@ -8,23 +9,23 @@ use squall_api::kinds::pod_condition;
 use squall_api::timing::{left, shifted};
 use squall_process::Timing;
 
-/// The first wait in seconds, and the longest.
+/// The initial and maximum backoff.
 const FIRST: i64 = 10;
 const LONGEST: i64 = 600;
 
-/// The pods that have failed since the last one that succeeded.
+/// The pod failures since the last pod that succeeded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Failures {
     pub count: usize,
-    /// When the last one failed.
+    /// When the last pod failed.
     pub last: Timestamp,
 }
 
 impl Failures {
-    /// Adds pods that have ended: when, and whether they succeeded.
+    /// Adds finished pods, each given as its finish time and whether it succeeded.
     #[must_use]
     pub fn and(self, mut ended: Vec<(Timestamp, bool)>) -> Self {
-        // Of two pods that end together, the success comes last: it ends the wait.
+        // If two pods finish at the same time, the success sorts last and resets the backoff.
         ended.sort_unstable();
         ended.into_iter().fold(self, |before, (at, succeeded)| match succeeded {
             true => Self::default(),
@@ -32,17 +33,17 @@ impl Failures {
         })
     }
 
-    /// Returns how much longer to wait for a replacement.
+    /// Returns the remaining backoff before a replacement pod can be created.
     pub fn wait(&self, timing: &Timing, now: Timestamp) -> Duration {
         let Some(doublings) = self.count.checked_sub(1) else { return Duration::ZERO };
         let factor = 2_u32.saturating_pow(u32::try_from(doublings).unwrap_or(u32::MAX));
         let whole = timing.seconds(FIRST).saturating_mul(factor).min(timing.seconds(LONGEST));
-        // A node's clock that runs ahead must not make the wait longer.
+        // A node clock that runs ahead must not extend the backoff.
         left(whole, self.last, now).min(whole)
     }
 }
 
-/// When a pod ended, as far as it is known (Kubernetes: `getFinishedTime`).
+/// Returns the best available estimate of when a pod finished (Kubernetes: `getFinishedTime`).
 pub fn ended_at(pod: &Pod) -> Timestamp {
     let ends = pod.status.container_statuses.iter().map(|status| {
         let ended = status.state.terminated.as_ref()?;

@@ -4,31 +4,31 @@ use jiff::Timestamp;
 use squall_api::batch::v1::{Job, JobCondition, JobStatus};
 use squall_api::metav1::v1::Time;
 
-/// The pods may not run for now.
+/// The Job is suspended and must not run pods.
 pub const SUSPENDED: &str = "Suspended";
-/// The job will succeed, once its last pods have ended.
+/// The Job will succeed once its remaining pods have terminated.
 pub const SUCCESS_CRITERIA_MET: &str = "SuccessCriteriaMet";
-/// The job will fail, once its last pods have ended.
+/// The Job will fail once its remaining pods have terminated.
 pub const FAILURE_TARGET: &str = "FailureTarget";
 /// The job has succeeded.
 pub const COMPLETE: &str = "Complete";
 /// The job has failed.
 pub const FAILED: &str = "Failed";
-/// The conditions of a job that is over.
+/// The conditions that mark a Job as finished.
 pub const ENDS: [&str; 2] = [COMPLETE, FAILED];
 
-/// Returns the condition of this type, if it holds.
+/// Returns the condition of this type, if its status is `True`.
 pub fn holding<'a>(status: &'a JobStatus, kind: &str) -> Option<&'a JobCondition> {
     status.conditions.iter().find(|condition| condition.r#type == kind && condition.status == "True")
 }
 
-/// Whether the job is over.
+/// Returns whether the Job has completed or failed.
 pub fn is_finished(job: &Job) -> bool {
     ENDS.iter().any(|kind| holding(&job.status, kind).is_some())
 }
 
-/// Sets the value of a condition, with its reason and message. Returns whether that is new. A condition that never held is not
-/// mentioned.
+/// Sets the status, reason and message of a condition. Returns `true` if anything changed. A `False` condition is not
+/// added if it does not exist yet.
 pub fn set(status: &mut JobStatus, kind: &str, value: &str, (reason, message): (&str, &str), now: Timestamp) -> bool {
     let now = Time::from_timestamp(now);
     let new = JobCondition {

@@ -1,4 +1,4 @@
-//! Whether a job ends, and why: it has failed too often or taken too long, or enough pods have succeeded.
+//! Decides whether a Job has finished and why: it failed too often, exceeded its deadline, or enough pods succeeded.
 
 use std::time::Duration;
 
@@ -17,11 +17,11 @@ use super::pods::Stage;
 const FAILURES: [&str; 5] =
     ["BackoffLimitExceeded", "DeadlineExceeded", "FailedIndexes", "MaxFailedIndexesExceeded", "PodFailurePolicy"];
 
-/// How a job ends.
+/// The result of a Job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Outcome {
     pub is_success: bool,
-    /// In one word: `BackoffLimitExceeded`.
+    /// The condition reason, such as `BackoffLimitExceeded`.
     pub reason: String,
     pub message: String,
 }
@@ -35,18 +35,19 @@ impl Outcome {
         Self { is_success: true, ..Self::failure(reason, message) }
     }
 
-    /// The reason of the event about a failure.
+    /// Returns the event reason for a failure.
     pub fn event(&self) -> &'static str {
         FAILURES.into_iter().find(|known| *known == self.reason).unwrap_or("Failed")
     }
 
-    /// The condition that announces the end.
+    /// Returns the condition type that records this outcome while pods are still terminating.
     pub fn announcement(&self) -> &'static str {
         if self.is_success { SUCCESS_CRITERIA_MET } else { FAILURE_TARGET }
     }
 }
 
-/// Returns how the job ends, if its running pods no longer matter. `time_left` is the rest of its time, if that is limited.
+/// Returns the Job's outcome if it is decided regardless of the running pods. `time_left` is the time until the active
+/// deadline, if there is one.
 pub fn outcome(look: &Look<'_>, time_left: Option<Duration>) -> Option<Outcome> {
     announced(&look.job.status)
         .or_else(|| by_failure_policy(look))
@@ -55,7 +56,7 @@ pub fn outcome(look: &Look<'_>, time_left: Option<Duration>) -> Option<Outcome> 
         .or_else(|| by_success_policy(look))
 }
 
-/// A decision about the end is final.
+/// Returns the outcome that the status already records. A recorded outcome is final.
 fn announced(status: &JobStatus) -> Option<Outcome> {
     let found = |kind| holding(status, kind).map(|condition| (condition.reason.as_str(), condition.message.as_str()));
     let success = found(SUCCESS_CRITERIA_MET).map(|(reason, message)| Outcome::success(reason, message));
@@ -80,8 +81,8 @@ fn by_limits(look: &Look<'_>, time_left: Option<Duration>) -> Option<Outcome> {
     is_late.then(|| Outcome::failure("DeadlineExceeded", "Job was active longer than specified deadline"))
 }
 
-/// Whether the containers of running pods have restarted too often. Kubernetes: the limit itself is too often, unless it is
-/// zero.
+/// Returns whether the containers of running pods have restarted too often. As in Kubernetes, reaching the limit is
+/// enough, unless the limit is zero.
 fn restarted_too_often(look: &Look<'_>) -> bool {
     let running = look.in_stage(Stage::Active).chain(look.in_stage(Stage::Terminating)).map(|pod| &pod.pod.status);
     let containers = running.flat_map(|status| status.init_container_statuses.iter().chain(&status.container_statuses));
@@ -106,21 +107,21 @@ fn by_success_policy(look: &Look<'_>) -> Option<Outcome> {
     Some(Outcome::success("SuccessPolicy", &format!("Matched rules at index {rule}")))
 }
 
-/// Returns the success of a job that has all its completions. `active` is the number of pods that still run: without a
-/// number of completions, they end by themselves.
+/// Returns a successful outcome if the Job has enough completions and no `active` pods. A Job without `completions`
+/// waits for its remaining pods to exit.
 pub fn completion(look: &Look<'_>, active: usize) -> Option<Outcome> {
     let is_enough = look.rules.completions.map_or(look.succeeded > 0, |wanted| look.succeeded >= wanted);
     let success = || Outcome::success("CompletionsReached", "Reached expected number of succeeded pods");
     (is_enough && active == 0).then(success)
 }
 
-/// Returns how much time the job has left, if that is limited. It has none while it is suspended.
+/// Returns the time until the Job's active deadline, or `None` if it has no deadline or is suspended.
 pub fn time_left(look: &Look<'_>, started: Option<Timestamp>, timing: &Timing, now: Timestamp) -> Option<Duration> {
     let seconds = look.job.spec.active_deadline_seconds.filter(|_| !look.rules.is_suspended)?;
     Some(left(timing.seconds(seconds), started?, now))
 }
 
-/// Returns the place of the first rule that the succeeded indexes meet. `end` is the number of completions.
+/// Returns the index of the first success policy rule that the succeeded indexes satisfy.
 pub fn met(policy: &SuccessPolicy, succeeded: &Indexes, end: usize) -> Option<usize> {
     if succeeded.is_empty() {
         return None;

@@ -1,23 +1,23 @@
-//! All small jobs, with a controller that dies after every write, or every second one, or not at all. Each end of a pod and
-//! each index is counted exactly once, and there is always an end.
+//! Exhaustive test of small Jobs, with a controller that crashes after every write, after every second write, or never.
+//! Each finished pod and each index must be counted exactly once, and the Job must always finish.
 
 use serde_json::{Value, json};
 
 use super::indexes::Indexes;
 use super::world::World;
 
-/// A small job, and what happens to it.
+/// A small Job and the faults to inject.
 #[derive(Debug, Clone, Copy)]
 struct Case {
     completions: usize,
     parallelism: usize,
     limit: usize,
     mode: Mode,
-    /// The first pods that fail, as bits.
+    /// A bit mask of which of the first three pods fail.
     failing: usize,
-    /// After how many writes the controller dies.
+    /// The number of writes after which the controller crashes.
     writes: usize,
-    /// Whether pods end between any two looks of the controller, and not only once it waits.
+    /// Whether pods finish between any two reconciliations, instead of only when the controller is idle.
     is_busy: bool,
 }
 
@@ -25,7 +25,7 @@ struct Case {
 enum Mode {
     Plain,
     Indexed,
-    /// Each index fails for itself.
+    /// Indexed, with `backoffLimitPerIndex`.
     PerIndex,
 }
 
@@ -39,14 +39,14 @@ fn spec(case: Case) -> Value {
     spec
 }
 
-/// Plays a job until it is over. `meddle` can do something before each look.
+/// Runs a Job until it finishes. Calls `before_reconcile` before each reconciliation.
 fn play(case: Case, mut meddle: impl FnMut(&mut World, usize)) -> World {
     let mut world = World::new(&spec(case));
     for round in 0..500 {
         meddle(&mut world, round);
         let has_written = world.look(case.writes);
         if !world.reason().is_empty() {
-            assert!(!world.has_tracked(), "a pod stays for ever: {case:?} {:?}", world.trace);
+            assert!(!world.has_tracked(), "a pod still has its finalizer: {case:?} {:?}", world.trace);
             return world;
         }
         if has_written && !case.is_busy {
@@ -56,11 +56,11 @@ fn play(case: Case, mut meddle: impl FnMut(&mut World, usize)) -> World {
             let number: usize = uid.parse().unwrap();
             world.end(&uid, i32::from(number < 3 && (case.failing >> number) & 1 == 1));
         } else if !world.stop_one() && !has_written && world.job.spec.suspend != Some(true) {
-            let wait = world.wake_after.unwrap_or_else(|| unreachable!("it hangs: {case:?} {:?}", world.trace));
+            let wait = world.wake_after.unwrap_or_else(|| unreachable!("the job is stuck: {case:?} {:?}", world.trace));
             world.second += i64::try_from(wait.as_secs()).unwrap() + 1;
         }
     }
-    unreachable!("it never ends: {case:?} {:?}", world.trace);
+    unreachable!("the job never finishes: {case:?} {:?}", world.trace);
 }
 
 fn cases() -> impl Iterator<Item = Case> {
@@ -76,8 +76,9 @@ fn cases() -> impl Iterator<Item = Case> {
     })
 }
 
-/// Kubernetes 105200: a pod was counted twice. 130103: a job of one pod made two, as its controller had seen that the
-/// finalizer was gone, but not yet that the pod was noted. 109485: pods kept their finalizers when the job had failed.
+/// Kubernetes issue 105200: a pod was counted twice. Issue 130103: a single-pod Job created two pods, because the
+/// controller saw the finalizer removal before the status update. Issue 109485: pods kept their finalizers after the
+/// Job failed.
 #[test]
 fn each_end_is_counted_once_whenever_the_controller_dies() {
     for case in cases() {
@@ -107,7 +108,7 @@ fn each_end_is_counted_once_whenever_the_controller_dies() {
     }
 }
 
-/// Kubernetes 134521: a job could not be resumed.
+/// Kubernetes issue 134521: a Job could not be resumed.
 #[test]
 fn a_job_that_is_suspended_at_any_time_succeeds_once_it_is_resumed() {
     for case in cases().filter(|case| case.failing == 0 && case.limit == 1) {

@@ -1,22 +1,22 @@
-//! The pod failure policy: what the way in which a pod has failed means for its job (Kubernetes: `matchPodFailurePolicy`).
+//! Matches a failed pod against the Job's pod failure policy (Kubernetes: `matchPodFailurePolicy`).
 
 use squall_api::batch::v1::{PodFailurePolicy, PodFailurePolicyOnExitCodesRequirement, PodFailurePolicyRule};
 use squall_api::core::v1::Pod;
 
-/// The meaning of a pod's failure.
+/// The effect of a pod failure on its Job.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Effect {
-    /// It counts towards the limit.
+    /// The failure counts towards the backoff limit.
     Count,
-    /// It does not count.
+    /// The failure is not counted.
     Ignore,
-    /// Its index has failed for good.
+    /// The pod's index fails permanently.
     FailIndex,
-    /// The job has failed, with this message.
+    /// The Job fails with this message.
     FailJob(String),
 }
 
-/// Returns what the failure of a pod means: the first rule that matches decides.
+/// Returns the effect of a pod's failure. The first matching rule applies.
 pub fn effect(policy: Option<&PodFailurePolicy>, pod: &Pod) -> Effect {
     let mut rules = policy.iter().flat_map(|policy| &policy.rules).enumerate();
     let effect = rules.find_map(|(place, rule)| {
@@ -32,7 +32,7 @@ pub fn effect(policy: Option<&PodFailurePolicy>, pod: &Pod) -> Effect {
     effect.unwrap_or(Effect::Count)
 }
 
-/// Returns what a rule matches, in words.
+/// Describes what a rule matches in the pod, or returns `None` if the rule does not match.
 fn cause(rule: &PodFailurePolicyRule, pod: &Pod) -> Option<String> {
     let (namespace, name) = (&pod.metadata.namespace, &pod.metadata.name);
     if let Some(wanted) = &rule.on_exit_codes {

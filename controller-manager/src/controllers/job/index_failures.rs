@@ -1,5 +1,5 @@
-//! Indexes that fail each for itself (`backoffLimitPerIndex`): a pod says in annotations how many pods of its index have
-//! failed before it. So a failed pod stays until its replacement is there.
+//! Per-index failure tracking (`backoffLimitPerIndex`). Each pod has annotations that count the previous failures of
+//! its index, so a failed pod must be kept until its replacement exists.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -22,12 +22,12 @@ fn number(pod: &Pod, annotation: &str) -> usize {
     number.and_then(|number| usize::try_from(number).ok()).unwrap_or(0)
 }
 
-/// How many pods of its index have failed before this one, whether that counts or not.
+/// Returns the number of previous failures of the pod's index, including ignored failures.
 fn earlier(pod: &Pod) -> usize {
     number(pod, FAILED).saturating_add(number(pod, IGNORED))
 }
 
-/// Whether the index of a pod has failed with it.
+/// Returns whether the pod's failure fails its index permanently.
 pub fn ends_index(pod: &JobPod<'_>, limit: usize, rules: &Rules<'_>) -> bool {
     pod.has_failed(rules)
         && match effect(rules.failure_policy, pod.pod) {
@@ -37,7 +37,7 @@ pub fn ends_index(pod: &JobPod<'_>, limit: usize, rules: &Rules<'_>) -> bool {
         }
 }
 
-/// Returns the last failed pod of each index that needs a new one. `settled` has the other indexes.
+/// Returns the last failed pod of each index that needs a replacement. `settled` holds the indexes that do not.
 pub fn to_replace<'a>(pods: &[JobPod<'a>], settled: &Indexes, rules: &Rules<'_>) -> BTreeMap<usize, JobPod<'a>> {
     let mut last: BTreeMap<usize, JobPod<'a>> = BTreeMap::new();
     let order = |pod: &JobPod<'_>| (earlier(pod.pod), ended_at(pod.pod));
@@ -51,13 +51,13 @@ pub fn to_replace<'a>(pods: &[JobPod<'a>], settled: &Indexes, rules: &Rules<'_>)
     last
 }
 
-/// Returns how much longer the index of a failed pod waits for a new one.
+/// Returns the remaining backoff before a failed pod can be replaced.
 pub fn wait(failed: &JobPod<'_>, timing: &Timing, now: Timestamp) -> Duration {
     let count = earlier(failed.pod).saturating_add(1);
     Failures { count, last: ended_at(failed.pod) }.wait(timing, now)
 }
 
-/// Writes into a new pod how many have failed before it. `replaced` is the last of them.
+/// Annotates a new pod with the failure counts of its index. `replaced` is the last failed pod of that index.
 pub fn annotate(pod: &mut Pod, replaced: Option<&JobPod<'_>>, rules: &Rules<'_>) {
     let (mut failed, mut ignored) = (0_usize, 0_usize);
     if let Some(JobPod { pod: before, .. }) = replaced {

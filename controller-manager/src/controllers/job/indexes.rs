@@ -1,16 +1,16 @@
-//! Sets of indexes, in the form that a job's status and its success policy have: `0,2-4`.
+//! Sets of completion indexes, in the format of a Job's status and success policy: `0,2-4`.
 
 use std::fmt::{self, Display};
 
 /// A set of indexes.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Indexes {
-    /// The first and the last index of each interval, in order. There is a gap between any two.
+    /// Sorted, non-adjacent, inclusive intervals.
     intervals: Vec<(usize, usize)>,
 }
 
 impl Indexes {
-    /// Reads the indexes below `end`. Skips what is none.
+    /// Parses the indexes below `end`. Skips invalid entries.
     pub fn parse(text: &str, end: usize) -> Self {
         let interval = |part: &str| {
             let (first, last) = part.split_once('-').unwrap_or((part, part));
@@ -33,7 +33,7 @@ impl Indexes {
         Self { intervals: merged }
     }
 
-    /// The number of indexes.
+    /// Returns the number of indexes.
     pub fn total(&self) -> usize {
         let lengths = self.intervals.iter().map(|(first, last)| last.saturating_sub(*first).saturating_add(1));
         lengths.fold(0, usize::saturating_add)
@@ -49,17 +49,17 @@ impl Indexes {
         before.is_some_and(|(_, last)| index <= *last)
     }
 
-    /// Returns the indexes of both sets.
+    /// Returns the union of both sets.
     pub fn and(&self, other: &Self) -> Self {
         Self::merged(self.intervals.iter().chain(&other.intervals).copied().collect())
     }
 
-    /// How many indexes are in both sets.
+    /// Returns the number of indexes that are in both sets.
     pub fn common(&self, other: &Self) -> usize {
         self.total().saturating_add(other.total()).saturating_sub(self.and(other).total())
     }
 
-    /// The indexes below `end` that are missing, in order.
+    /// Returns the indexes below `end` that are not in the set, in order.
     pub fn missing(&self, end: usize) -> impl Iterator<Item = usize> {
         let starts = std::iter::once(0).chain(self.intervals.iter().map(|(_, last)| last.saturating_add(1)));
         let stops = self.intervals.iter().map(|(first, _)| *first).chain(std::iter::once(end));
@@ -108,7 +108,7 @@ mod tests {
         }
     }
 
-    /// All pairs of sets of up to five indexes.
+    /// Checks all pairs of sets of up to five indexes.
     #[test]
     fn sets_agree_with_their_members() {
         let members = |bits: usize| (0..5).filter(move |index| (bits >> index) & 1 == 1);

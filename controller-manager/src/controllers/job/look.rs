@@ -1,4 +1,5 @@
-//! The progress of a job: the ends of pods that its status counts, and those that it does not count yet.
+//! A snapshot of a Job's progress, which combines the counts in its status with the finished pods that are not counted
+//! yet.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -16,19 +17,19 @@ pub struct Look<'a> {
     pub job: &'a Job,
     pub rules: Rules<'a>,
     pub pods: Vec<JobPod<'a>>,
-    /// How many pods have succeeded; in an indexed job, how many indexes.
+    /// The number of succeeded pods or, in an indexed Job, of succeeded indexes.
     pub succeeded: usize,
-    /// How many pods have failed, without those whose failure is ignored.
+    /// The number of failed pods, excluding ignored failures.
     pub failed: usize,
     pub succeeded_indexes: Indexes,
-    /// The indexes that have failed for good, if each fails for itself.
+    /// The permanently failed indexes. Only used with `backoffLimitPerIndex`.
     pub failed_indexes: Indexes,
-    /// The last failed pod of each index that needs a new one, if each fails for itself.
+    /// The last failed pod of each index that needs a replacement. Only used with `backoffLimitPerIndex`.
     pub to_replace: BTreeMap<usize, JobPod<'a>>,
 }
 
 impl<'a> Look<'a> {
-    /// Looks at a job and the pods that it controls.
+    /// Creates a snapshot of a Job and the pods that it controls.
     pub fn at(job: &'a Job, pods: impl Iterator<Item = &'a Pod>) -> Self {
         let rules = Rules::of(job);
         let pods: Vec<JobPod<'a>> = pods.map(|pod| JobPod::of(pod, &rules)).collect();
@@ -62,19 +63,19 @@ impl<'a> Look<'a> {
         self.succeeded_indexes = succeeded;
     }
 
-    /// The pods in a stage.
+    /// Returns the pods in the given stage.
     pub fn in_stage(&self, stage: Stage) -> impl Iterator<Item = &JobPod<'a>> {
         self.pods.iter().filter(move |pod| pod.stage == stage)
     }
 }
 
-/// Counts the pods that have succeeded, and those that have failed.
+/// Returns the numbers of succeeded and failed pods.
 fn ends(job: &Job, rules: &Rules<'_>, pods: &[JobPod<'_>]) -> (usize, usize) {
     let status = &job.status;
     let uncounted = status.uncounted_terminated_pods.as_ref();
     let lists = uncounted.map(|uncounted| [uncounted.succeeded.as_slice(), uncounted.failed.as_slice()]);
     let [succeeded, failed] = lists.unwrap_or_default();
-    // A pod that was deleted may still succeed after it has counted as failed.
+    // A deleted pod can still succeed after it was counted as failed.
     let known: HashSet<&str> = succeeded.iter().chain(failed).map(String::as_str).collect();
     let new = || pods.iter().filter(|pod| pod.is_tracked && pod.counts && !known.contains(pod.uid()));
     let is_failure =

@@ -1,5 +1,5 @@
-//! The controller's memory of a job: the failures of pods that are gone, and its beginning more exactly than the status
-//! says it. What a new controller does not know, it takes from the pods and the status.
+//! In-memory state for each Job: the failures of deleted pods, and a more precise start time than the status has. After
+//! a restart, the controller rebuilds this state from the pods and the status.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use super::pods::{JobPod, Stage};
 use super::rules::Rules;
 use crate::runtime::Key;
 
-/// The memory of all jobs.
+/// The in-memory state of all Jobs.
 #[derive(Default)]
 pub struct Memory {
     jobs: Mutex<HashMap<Key, Record>>,
@@ -24,17 +24,17 @@ pub struct Memory {
 
 #[derive(Default)]
 struct Record {
-    /// The uid of the job.
+    /// The UID of the Job.
     job: String,
-    /// The uids of the pods whose ends are in `failures`.
+    /// The UIDs of the finished pods that `failures` includes.
     added: HashSet<String>,
     failures: Failures,
-    /// The beginning by the status, and when it was first seen there.
+    /// The start time in the status, and the precise time at which it was first observed.
     begun: Option<(Time, Timestamp)>,
 }
 
 impl Memory {
-    /// Looks at a job and its pods. Returns its failures, and when it began.
+    /// Updates the state of a Job from its pods. Returns the Job's failures and its start time.
     pub fn look(&self, key: &Key, job: &Job, pods: &[Arc<Pod>], now: Timestamp) -> (Failures, Option<Timestamp>) {
         let mut jobs = self.jobs.lock();
         let record = jobs.entry(key.clone()).or_default();
@@ -46,14 +46,14 @@ impl Memory {
         (record.failures, record.begun.map(|(_, begun)| begun))
     }
 
-    /// Forgets a job that is over.
+    /// Removes the state of a finished or deleted Job.
     pub fn forget(&self, key: &Key) {
         self.jobs.lock().remove(key);
     }
 }
 
 impl Record {
-    /// Adds the ends of pods that are new.
+    /// Adds the pods that have finished since the last call.
     fn add(&mut self, job: &Job, pods: &[Arc<Pod>]) {
         let rules = Rules::of(job);
         let pods: Vec<JobPod<'_>> = pods.iter().map(|pod| JobPod::of(pod, &rules)).collect();
@@ -69,7 +69,8 @@ impl Record {
         self.failures = self.failures.and(new);
     }
 
-    /// Notes when the job began. A status has whole seconds, which are ten seconds of a cluster with `fast` timing.
+    /// Records when the Job started. The status has a resolution of one second, which is ten seconds of cluster time
+    /// with `fast` timing.
     fn begin(&mut self, stored: Option<Time>, now: Timestamp) {
         if self.begun.map(|(stored, _)| stored) != stored {
             let exact = |stored: Time| now.clamp(stored.timestamp(), shifted(stored.timestamp(), 1));
@@ -97,7 +98,7 @@ mod tests {
         assert_eq!(count(&job, &[pod("a", "Failed", &[]), pod("b", "Failed", &[TRACKING])]), 2);
         assert_eq!(count(&job, &[]), 2);
         job.metadata.uid = "another".to_owned();
-        assert_eq!(count(&job, &[pod("a", "Failed", &[])]), 1, "as for a controller that has just started");
+        assert_eq!(count(&job, &[pod("a", "Failed", &[])]), 1, "the count is rebuilt as after a restart");
         assert_eq!(count(&job, &[pod("c", "Succeeded", &[TRACKING])]), 0);
         memory.forget(&key);
         assert_eq!(count(&job, &[]), 0);

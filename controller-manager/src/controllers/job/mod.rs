@@ -1,7 +1,7 @@
-//! The job controller: runs pods until enough of them have succeeded, or too many have failed.
+//! The Job controller, which runs pods until enough of them have succeeded or too many have failed.
 //!
-//! `plan` makes the decisions in order. `ending` decides whether the job is over, `parallelism` which pods it lacks, and
-//! `tracking` counts each pod that has ended exactly once. `look` has what they all see.
+//! `plan` drives one reconciliation. `outcome` decides whether the Job is finished, `parallelism` decides which pods to
+//! create or delete, and `tracking` counts each finished pod exactly once. `snapshot` holds their shared input.
 
 mod backoff;
 mod conditions;
@@ -49,9 +49,9 @@ pub struct JobController {
 
 /// The object that a key names.
 pub enum Observed {
-    /// A job that is not over.
+    /// An unfinished Job.
     Job(Box<Work>),
-    /// A pod that waits to be counted, which no job does.
+    /// A pod that has the tracking finalizer, but no Job that would remove it.
     Forsaken(Arc<Pod>),
 }
 
@@ -59,18 +59,18 @@ pub enum Observed {
 #[derive(Clone)]
 pub struct Work {
     pub job: Job,
-    /// The pods that it controls, and those without a controller in its namespace.
+    /// The Job's pods, and the orphaned pods in its namespace.
     pub pods: Vec<Arc<Pod>>,
     /// The failures since the last success.
     pub failures: Failures,
-    /// When it began.
+    /// When the Job started.
     pub begun: Option<Timestamp>,
-    /// The error of the last attempt, if it failed.
+    /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
 }
 
 impl JobController {
-    /// Creates a controller that has seen no job yet.
+    /// Creates a controller that has not observed any Job.
     pub fn new(timing: Timing) -> Self {
         Self { timing, memory: Memory::default() }
     }
@@ -138,7 +138,7 @@ impl Controller for JobController {
     }
 }
 
-/// Returns the jobs that select a pod without a controller.
+/// Returns the Jobs whose selectors match an orphaned pod.
 fn selecting(caches: &Caches, pod: &ObjectMeta) -> Vec<Key> {
     let selects = |job: &Job| {
         let selector = Selector::from_label_selector(job.spec.selector.as_ref());

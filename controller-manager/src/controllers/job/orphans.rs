@@ -1,4 +1,5 @@
-//! Pods that still wait to be counted when their job is over or gone, or when they have none: nobody will, so they are let go.
+//! Removes the tracking finalizer from pods that no Job will count, because their Job is finished or deleted or they
+//! have no Job.
 
 use serde_json::Value;
 use squall_api::batch::v1::Job;
@@ -12,7 +13,7 @@ use super::pods::{is_tracked, untracked};
 use super::rules::is_foreign;
 use crate::runtime::{Action, Caches, Key};
 
-/// Begins the key of such a pod. No job has a slash in its name.
+/// The prefix of a key that names a pod. A Job's name cannot contain a slash.
 const PREFIX: &str = "pod/";
 
 /// Returns the key of a pod.
@@ -20,12 +21,12 @@ pub fn key(pod: &ObjectMeta) -> Key {
     Key::new(&pod.namespace, format!("{PREFIX}{}", pod.name))
 }
 
-/// Returns the name of the pod that a key is for; `None` if it is that of a job.
+/// Returns the name of the pod that a key refers to, or `None` if the key refers to a Job.
 pub fn pod_of(key: &Key) -> Option<&str> {
     key.name.strip_prefix(PREFIX)
 }
 
-/// Whether a pod waits in vain.
+/// Returns whether a pod has the tracking finalizer but no Job that will remove it.
 pub fn is_forsaken(caches: &Caches, pod: &ObjectMeta) -> bool {
     is_tracked(pod)
         && match meta::controller_of(pod) {
@@ -37,8 +38,8 @@ pub fn is_forsaken(caches: &Caches, pod: &ObjectMeta) -> bool {
         }
 }
 
-/// Whether a job counts its pods, or has a controller of its own that does. That is asked at every change of a pod, so the
-/// job is not converted for it.
+/// Returns whether a Job still counts its pods or is managed by an external controller. This runs on every pod change,
+/// so it avoids converting the Job to its typed form.
 fn is_counting(caches: &Caches, namespace: &str, name: &str, uid: &str) -> bool {
     let job = caches.untyped.cache(Job::kind()).and_then(|cache| cache.get(namespace, name));
     let Some(Object::Kept(job)) = job.as_deref().map(|job| &job.0) else { return false };
@@ -51,7 +52,7 @@ fn is_counting(caches: &Caches, namespace: &str, name: &str, uid: &str) -> bool 
     job.metadata.uid == uid && (is_managed_elsewhere || !is_over)
 }
 
-/// Returns the pods that a job leaves uncounted.
+/// Returns the keys of the pods that a finished or deleted Job left uncounted.
 pub fn left_by(caches: &Caches, job: &ObjectMeta) -> Vec<Key> {
     if is_counting(caches, &job.namespace, &job.name, &job.uid) {
         return Vec::new();
@@ -60,13 +61,13 @@ pub fn left_by(caches: &Caches, job: &ObjectMeta) -> Vec<Key> {
     pods.iter().filter(|pod| is_tracked(&pod.metadata)).map(|pod| key(&pod.metadata)).collect()
 }
 
-/// Returns all pods that wait in vain.
+/// Returns the keys of all abandoned pods.
 pub fn all(caches: &Caches) -> Vec<Key> {
     let pods = caches.pods.all();
     pods.iter().filter(|pod| is_forsaken(caches, &pod.metadata)).map(|pod| key(&pod.metadata)).collect()
 }
 
-/// Lets a pod go, unless somebody adopts it meanwhile.
+/// Removes the tracking finalizer. The update conflicts if the pod is adopted in the meantime.
 pub fn release(pod: &Pod) -> Action {
     Action::Update(Box::new(untracked(pod).into()))
 }

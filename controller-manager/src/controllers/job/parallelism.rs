@@ -1,4 +1,4 @@
-//! Which pods a job lacks, and which it has too many of (Kubernetes: `manageJob`).
+//! Decides which pods of a Job to create and which to delete (Kubernetes: `manageJob`).
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
@@ -17,18 +17,18 @@ use super::pods::{JobPod, Stage};
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
 const BURST: usize = 500;
 
-/// How the pods of a job have to change. As in Kubernetes, none is created while there are too many.
+/// The pods to create and delete. As in Kubernetes, no pod is created while there are surplus pods.
 #[derive(Default)]
 pub struct Change<'a> {
-    /// The pods to delete. Their ends do not count.
+    /// The pods to delete. They are not counted as failed.
     pub surplus: Vec<JobPod<'a>>,
-    /// The pods to create, each with its index if it needs one.
+    /// The pods to create, each with its completion index if the Job is indexed.
     pub missing: Vec<Option<usize>>,
-    /// How long others wait because pods have failed.
+    /// The remaining backoff before further pods can be created.
     pub wait: Option<Duration>,
 }
 
-/// Decides how the pods of a job have to change.
+/// Returns the pods to create or delete.
 pub fn change<'a>(look: &Look<'a>, failures: &Failures, timing: &Timing, now: Timestamp) -> Change<'a> {
     let active: Vec<JobPod<'a>> = look.in_stage(Stage::Active).copied().collect();
     let wanted = wanted(look, active.len());
@@ -50,7 +50,7 @@ pub fn change<'a>(look: &Look<'a>, failures: &Failures, timing: &Timing, now: Ti
     }
 }
 
-/// Returns how many pods should run.
+/// Returns the number of pods that should be active.
 fn wanted(look: &Look<'_>, active: usize) -> usize {
     match look.rules.completions {
         _ if look.rules.is_suspended => 0,
@@ -60,15 +60,15 @@ fn wanted(look: &Look<'_>, active: usize) -> usize {
     }
 }
 
-/// Returns the pods that are too many, those that have come least far first. So are those without an index of the job, and
-/// all but one of an index.
+/// Returns the pods to delete: pods without a valid index, duplicate pods of an index, and the least advanced pods
+/// beyond `desired`.
 fn surplus<'a>(look: &Look<'_>, active: &[JobPod<'a>], wanted: usize) -> Vec<JobPod<'a>> {
     let mut order = active.to_vec();
     order.sort_by_cached_key(progress);
     let mut taken = BTreeSet::new();
     let mut needed = Vec::new();
     let mut surplus = Vec::new();
-    // From the pod that has come furthest.
+    // Start with the most advanced pod.
     for pod in order.into_iter().rev() {
         let is_needed = !look.rules.is_indexed || (pod.counts && taken.insert(pod.index));
         match is_needed {
@@ -81,7 +81,8 @@ fn surplus<'a>(look: &Look<'_>, active: &[JobPod<'a>], wanted: usize) -> Vec<Job
     surplus
 }
 
-/// How far a pod has come (Kubernetes: `ActivePods`). One that would not be counted was already on its way out.
+/// Returns a sort key for how far a pod has progressed (Kubernetes: `ActivePods`). Untracked pods sort first, because
+/// they were already chosen for deletion.
 fn progress(&JobPod { pod, is_tracked, .. }: &JobPod<'_>) -> impl Ord + use<> {
     let phase = match pod.status.phase.as_str() {
         "Pending" => 0,
@@ -101,7 +102,7 @@ fn progress(&JobPod { pod, is_tracked, .. }: &JobPod<'_>) -> impl Ord + use<> {
     )
 }
 
-/// The first indexes that need a pod.
+/// Returns the first `count` indexes that need a pod.
 fn pending(look: &Look<'_>, count: usize) -> Vec<usize> {
     let holds = |pod: &&JobPod<'_>| match pod.stage {
         Stage::Active => true,
@@ -113,7 +114,7 @@ fn pending(look: &Look<'_>, count: usize) -> Vec<usize> {
     settled.missing(look.rules.end()).take(count).collect()
 }
 
-/// Each index waits for itself after its failures.
+/// Plans new pods with a separate backoff for each index.
 fn each_for_itself<'a>(look: &Look<'_>, lacking: usize, timing: &Timing, now: Timestamp) -> Change<'a> {
     let mut change = Change::default();
     for index in pending(look, lacking) {

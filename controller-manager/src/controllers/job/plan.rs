@@ -1,4 +1,5 @@
-//! Decides what to do for a job: adopt its pods, see whether it ends, change the number of pods, count those that have ended.
+//! Plans the next actions for a Job: adopts its pods, checks whether it is finished, creates or deletes pods, and
+//! counts finished pods.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,7 +24,7 @@ use super::{Work, template, tracking};
 use crate::runtime::ownership::{Claim, claim, settle};
 use crate::runtime::{Action, Plan};
 
-/// Rest after a reconciliation, for each hundred pods of the job.
+/// Delay after a reconciliation, per 100 pods of the Job.
 const REST: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a job.
@@ -35,7 +36,7 @@ pub fn plan(work: &Work, timing: &Timing, now: Timestamp) -> Plan {
     }
     let is_own = |pod: &&Pod| meta::controller_of(&pod.metadata).is_some_and(|owner| owner.uid == job.metadata.uid);
     let look = Look::at(job, work.pods.iter().map(|pod| &**pod).filter(is_own));
-    // A job that is resumed begins anew.
+    // Resuming a Job restarts its active deadline.
     let begun = work.begun.filter(|_| holding(&job.status, SUSPENDED).is_none());
     let time_left = ending::time_left(&look, begun, timing, now);
     let outcome = ending::outcome(&look, time_left);
@@ -52,7 +53,7 @@ pub fn plan(work: &Work, timing: &Timing, now: Timestamp) -> Plan {
     Plan { actions, wake_after, rest: REST.saturating_mul(hundreds) }
 }
 
-/// Adopts and releases pods. One that is adopted has to be counted from then on.
+/// Adopts and releases pods. An adopted pod gets the tracking finalizer, and a released pod loses it.
 fn claims(job: &Job, pods: &[Arc<Pod>]) -> Vec<Action> {
     let Some(selector) = Selector::from_label_selector(job.spec.selector.as_ref()) else { return Vec::new() };
     let claims = pods.iter().filter_map(|pod| match claim(&job.metadata, &selector, &pod.metadata) {
@@ -63,7 +64,7 @@ fn claims(job: &Job, pods: &[Arc<Pod>]) -> Vec<Action> {
     claims.collect()
 }
 
-/// Lets a pod go that is counted.
+/// Removes the tracking finalizer from a pod that has been counted.
 fn release(pod: &Pod) -> Action {
     Action::DropFinalizer {
         kind: Kind::Pod,
@@ -74,15 +75,15 @@ fn release(pod: &Pod) -> Action {
     }
 }
 
-/// The changes of a job.
+/// The changes planned for a Job.
 struct Steps<'a> {
     look: &'a Look<'a>,
     change: Change<'a>,
-    /// The pods that run although the job ends.
+    /// Active pods to delete because the Job's outcome is decided.
     stopped: Vec<JobPod<'a>>,
-    /// The pods that run on although nobody would count them: they were to be deleted when the controller died.
+    /// Active pods that need the tracking finalizer again. The controller removed it to delete them, but crashed first.
     kept: Vec<JobPod<'a>>,
-    /// The pods that are counted.
+    /// Counted pods, whose tracking finalizer can be removed.
     released: Vec<JobPod<'a>>,
     status: JobStatus,
     events: Vec<Happening>,
@@ -114,7 +115,7 @@ impl<'a> Steps<'a> {
         steps
     }
 
-    /// Counts the pods that run, and those that are being deleted.
+    /// Updates the active, ready and terminating counts in the status.
     fn count_pods(&mut self) {
         let leaving = || self.change.surplus.iter().chain(&self.stopped);
         let count = |pods: usize, without: usize| tracking::number(pods.saturating_sub(without));
@@ -127,7 +128,7 @@ impl<'a> Steps<'a> {
         self.status.terminating = Some(tracking::number(terminating));
     }
 
-    /// Announces the end of the job. It is over once all its pods have ended and are counted.
+    /// Records the Job's outcome. The terminal condition is set once all pods have terminated and are counted.
     fn conclude(&mut self, outcome: &Outcome, now: Timestamp) {
         let Outcome { is_success, reason, message } = outcome;
         let because = (reason.as_str(), message.as_str());
@@ -161,7 +162,7 @@ impl<'a> Steps<'a> {
             false => ("False", "Resumed", ("JobResumed", "Job resumed")),
         };
         if set(&mut self.status, SUSPENDED, value, because, now) {
-            // Kubernetes: the deadline begins anew when the job is resumed.
+            // As in Kubernetes, the active deadline restarts when the Job is resumed.
             self.status.start_time = (!is_suspended).then(|| Time::from_timestamp(now));
             self.tell(EventType::Normal, event, because.1);
         }
@@ -172,8 +173,8 @@ impl<'a> Steps<'a> {
         self.events.push(Happening { object, event_type, reason, message: message.to_owned() });
     }
 
-    /// Returns the actions in their order. After a failure, new pods come last: if they cannot be created, nothing else has to
-    /// wait for them.
+    /// Returns the actions in execution order. After a failed reconciliation, pod creation comes last so that another
+    /// failure does not block the other actions.
     fn actions(mut self, failure: Option<&str>) -> Vec<Action> {
         let new: Vec<Action> = self.change.missing.iter().map(|index| template::create(self.look, *index)).collect();
         if failure.is_none() {
@@ -183,7 +184,7 @@ impl<'a> Steps<'a> {
         let (first, last) = if failure.is_some() { (None, new) } else { (new, None) };
         let all = |actions: Vec<Action>| (!actions.is_empty()).then_some(Action::AtOnce(actions));
         let surplus = self.change.surplus.iter().map(|pod| {
-            // Its end will not count: so it must not have ended meanwhile.
+            // The pod will not be counted. The update conflicts if the pod has finished in the meantime.
             let forget = pod.is_tracked.then(|| Action::Update(Box::new(untracked(pod.pod).into())));
             Action::InOrder(forget.into_iter().chain([self.delete(pod.pod)]).collect())
         });
@@ -197,7 +198,7 @@ impl<'a> Steps<'a> {
         let before = all(surplus.collect()).into_iter().chain(all(kept.collect())).chain(early);
         let mut actions: Vec<Action> = before.chain(first).chain(written).collect();
         actions.extend(self.events.iter().cloned().map(Action::Record));
-        // The end is announced by now: whoever goes on from here ends the job for the same reason.
+        // The outcome is in the status by now, so a restarted controller finishes the Job for the same reason.
         actions.extend(all(self.stopped.iter().map(|pod| self.delete(pod.pod)).collect()));
         actions.extend(late.into_iter().chain(last));
         actions

@@ -1,4 +1,4 @@
-//! The pods of a job, as it counts them.
+//! Classifies the pods of a Job for counting.
 
 use squall_api::core::v1::Pod;
 use squall_api::kinds::{is_pod_ready, is_pod_terminal};
@@ -6,40 +6,40 @@ use squall_api::metav1::v1::ObjectMeta;
 
 use super::rules::Rules;
 
-/// The finalizer that holds a pod until its end is counted.
+/// The finalizer that keeps a pod until it has been counted.
 pub const TRACKING: &str = "batch.kubernetes.io/job-tracking";
-/// The annotation and the label with the index of a pod.
+/// The annotation and label that hold a pod's completion index.
 pub const INDEX: &str = "batch.kubernetes.io/job-completion-index";
 
-/// Whether a pod still has to be counted.
+/// Returns whether a pod has the tracking finalizer.
 pub fn is_tracked(pod: &ObjectMeta) -> bool {
     pod.finalizers.iter().any(|finalizer| finalizer == TRACKING)
 }
 
-/// Returns a pod that nobody counts.
+/// Returns a copy of the pod without the tracking finalizer.
 pub fn untracked(pod: &Pod) -> Pod {
     let mut pod = pod.clone();
     pod.metadata.finalizers.retain(|finalizer| finalizer != TRACKING);
     pod
 }
 
-/// Returns a pod that still has to be counted.
+/// Returns a copy of the pod with the tracking finalizer.
 pub fn tracked(pod: &Pod) -> Pod {
     let mut pod = untracked(pod);
     pod.metadata.finalizers.push(TRACKING.to_owned());
     pod
 }
 
-/// How far a pod has come.
+/// The lifecycle stage of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// It runs, or will.
+    /// The pod is pending or running.
     Active,
-    /// It was deleted before it ended.
+    /// The pod is being deleted and has not finished yet.
     Terminating,
-    /// It has ended as it should.
+    /// The pod's phase is `Succeeded`.
     Succeeded,
-    /// It has ended otherwise.
+    /// The pod's phase is `Failed`.
     Failed,
 }
 
@@ -48,16 +48,16 @@ pub enum Stage {
 pub struct JobPod<'a> {
     pub pod: &'a Pod,
     pub stage: Stage,
-    /// The index that the pod is for, if it says one.
+    /// The pod's completion index, if it has one.
     pub index: Option<usize>,
-    /// Whether it still has to be counted.
+    /// Whether the pod has the tracking finalizer.
     pub is_tracked: bool,
-    /// Whether its end says something about the job. In an indexed job, it needs one of the job's indexes.
+    /// Whether the pod's result counts for the Job. In an indexed Job, this requires a valid index.
     pub counts: bool,
 }
 
 impl<'a> JobPod<'a> {
-    /// Looks at a pod of a job with these rules.
+    /// Classifies a pod according to its Job's rules.
     pub fn of(pod: &'a Pod, rules: &Rules<'_>) -> Self {
         let is_going = pod.metadata.deletion_timestamp.is_some();
         let stage = match pod.status.phase.as_str() {
@@ -79,13 +79,13 @@ impl<'a> JobPod<'a> {
         self.stage == Stage::Active && is_pod_ready(self.pod)
     }
 
-    /// Whether the pod counts as failed. Kubernetes: so does one that is being deleted, since it may never say how it ended,
-    /// unless the job waits for that.
+    /// Returns whether the pod counts as failed. As in Kubernetes, a terminating pod also counts as failed, because it
+    /// may never report a result, unless the Job waits for pods to terminate.
     pub fn has_failed(&self, rules: &Rules<'_>) -> bool {
         self.stage == Stage::Failed || (self.stage == Stage::Terminating && !rules.waits_for_end)
     }
 
-    /// Whether the pod has ended and was counted. One that its job removed was never counted.
+    /// Returns whether the pod has finished and was counted. A pod that the Job deleted was never counted.
     pub fn was_counted(&self) -> bool {
         !self.is_tracked && is_pod_terminal(self.pod) && self.pod.metadata.deletion_timestamp.is_none()
     }

@@ -1,29 +1,28 @@
-//! The rules of a job, as plain values.
+//! The settings from a Job's spec, with defaults applied.
 
 use squall_api::batch::v1::{Job, PodFailurePolicy};
 
-/// Kubernetes: the name by which a job says that this controller manages it.
+/// The `spec.managedBy` value that selects the built-in Job controller.
 const OURS: &str = "kubernetes.io/job-controller";
 
-/// The rules of a job. What it leaves out has Kubernetes' default.
+/// The settings of a Job. Unset fields have the Kubernetes defaults.
 pub struct Rules<'a> {
-    /// The most pods that run at a time.
+    /// Maximum number of active pods.
     pub parallelism: usize,
-    /// How many pods have to succeed. Without a number, one has to, and the others end by themselves.
+    /// The number of pods that must succeed. If `None`, one success is enough, and the other pods run until they exit.
     pub completions: Option<usize>,
-    /// Whether each completion has an index of its own.
+    /// Whether the completion mode is `Indexed`.
     pub is_indexed: bool,
-    /// Whether no pod may run for now.
+    /// Whether the Job is suspended.
     pub is_suspended: bool,
     /// How many pods may fail.
     pub backoff_limit: usize,
-    /// How often the pods of an index may fail, if each index fails for itself.
+    /// `backoffLimitPerIndex`: how many pods of each index may fail.
     pub index_limit: Option<usize>,
     /// How many indexes may fail.
     pub max_failed_indexes: Option<usize>,
-    /// Whether a pod that is being deleted is replaced only once it has ended.
+    /// Whether a terminating pod is replaced only after it has terminated.
     pub waits_for_end: bool,
-    /// The meaning of a pod's failure.
     pub failure_policy: Option<&'a PodFailurePolicy>,
 }
 
@@ -45,7 +44,7 @@ impl<'a> Rules<'a> {
         }
     }
 
-    /// The end of the indexes.
+    /// Returns the exclusive upper bound of the completion indexes.
     pub fn end(&self) -> usize {
         self.completions.unwrap_or(0)
     }
@@ -55,12 +54,12 @@ fn number(number: i32) -> usize {
     usize::try_from(number).unwrap_or(0)
 }
 
-/// Whether another controller manages the job.
+/// Returns whether an external controller manages the Job.
 pub fn is_managed_elsewhere(job: &Job) -> bool {
     job.spec.managed_by.as_deref().is_some_and(is_foreign)
 }
 
-/// Whether a job names another controller as its manager.
+/// Returns whether a `spec.managedBy` value names an external controller.
 pub fn is_foreign(manager: &str) -> bool {
     manager != OURS
 }

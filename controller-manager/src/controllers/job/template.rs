@@ -1,4 +1,4 @@
-//! New pods, made from the template of their job.
+//! Builds new pods from a Job's template.
 
 use squall_api::core::v1::{Container, EnvVar, EnvVarSource, ObjectFieldSelector, Pod};
 use squall_api::happening::{EventType, Happening, ObjectId};
@@ -9,10 +9,10 @@ use super::look::Look;
 use super::pods::{INDEX, TRACKING};
 use crate::runtime::Action;
 
-/// The variable in which a container finds its index.
+/// The environment variable that holds a container's completion index.
 const VARIABLE: &str = "JOB_COMPLETION_INDEX";
 
-/// Returns the action that creates a pod, for an index if there is one.
+/// Returns the action that creates a pod, with a completion index if given.
 pub fn create(look: &Look<'_>, index: Option<usize>) -> Action {
     let (job, template) = (look.job, &look.job.spec.template);
     let mut pod = Pod { spec: template.spec.clone(), ..Pod::default() };
@@ -42,7 +42,7 @@ pub fn create(look: &Look<'_>, index: Option<usize>) -> Action {
     }
 }
 
-/// The beginning of a pod's name. A long one ends in the index all the same.
+/// Returns the `generateName` prefix of a pod. A long Job name is truncated so that the index still fits.
 fn prefix(job: &str, index: Option<usize>) -> String {
     let Some(index) = index else { return format!("{job}-") };
     let end = format!("-{index}-");
@@ -50,7 +50,7 @@ fn prefix(job: &str, index: Option<usize>) -> String {
     format!("{}{end}", job.get(..room).unwrap_or(job))
 }
 
-/// Tells a pod its index.
+/// Adds the completion index to a pod's annotations, labels, hostname and environment.
 fn number(pod: &mut Pod, job: &str, index: usize) {
     pod.metadata.annotations.insert(INDEX.to_owned(), index.to_string());
     pod.metadata.labels.insert(INDEX.to_owned(), index.to_string());

@@ -1,4 +1,4 @@
-//! Golden traces: what the controller writes for a job whose pods end one after the other. The order is that of Kubernetes 1.36.
+//! Golden traces of the controller's writes while a Job's pods finish one by one. The order matches Kubernetes 1.36.
 
 use std::sync::Arc;
 
@@ -14,8 +14,8 @@ use super::world::World;
 use super::{Work, plan};
 use crate::runtime::Action;
 
-/// Plays a job. Between two looks of the controller, the pod with this number ends with this exit code, or so many seconds
-/// pass.
+/// Runs a Job and lets the controller settle after each step. Returns the simulation and one trace per step, after the
+/// initial trace.
 fn played(spec: &Value, steps: &[Step]) -> (World, Vec<String>) {
     let mut world = World::new(spec);
     let mut traces = vec![world.settle()];
@@ -38,8 +38,8 @@ enum Step {
 }
 use Step::{Deleted, Ends, Passes};
 
-/// Each trace has the new pods (`+0`), the status (active/succeeded/failed, with uids that are not counted yet after a plus),
-/// and the pods that are let go (`~0`) or deleted (`-0`).
+/// A trace lists created pods (`+0`), status updates (active/succeeded/failed, with uncounted pods after a plus),
+/// finalizer removals (`~0`) and deletions (`-0`).
 #[test]
 fn a_job_takes_the_steps_of_kubernetes() {
     const DONE: &str = "SuccessCriteriaMet,Complete Completed";
@@ -61,7 +61,7 @@ fn a_job_takes_the_steps_of_kubernetes() {
             &[Ends(0, 0), Ends(1, 0)],
             ["+0 +1 2/0/0", "+2 2/0+1/0 ~0 2/1/0", "1/1+1/0 ~1 1/2/0"].map(str::to_owned).to_vec(),
         ),
-        // A queue of work: one success is enough, and the others end by themselves.
+        // A work queue: one success is enough, and the other pods run until they exit.
         (
             json!({"parallelism": 2}),
             &[Ends(0, 0), Ends(1, 1)],
@@ -111,7 +111,7 @@ fn a_suspended_job_loses_its_pods_and_begins_anew() {
     assert_eq!(world.job.status.start_time, None);
     world.stop_one();
     world.second += 60;
-    assert_eq!(world.settle(), "0/0/0,Suspended", "nothing terminates any longer");
+    assert_eq!(world.settle(), "0/0/0,Suspended", "no pod is terminating any more");
     world.job.spec.suspend = Some(false);
     assert_eq!(world.settle(), "+1 1/0/0 Resumed");
     assert_eq!(world.job.status.start_time.unwrap().seconds, 160);
@@ -161,7 +161,7 @@ fn a_pod_without_a_controller_is_adopted_and_one_that_is_not_selected_is_let_go(
     let pod = &mut world.pods[0].metadata;
     pod.owner_references.clear();
     pod.finalizers.clear();
-    assert_eq!(world.settle(), "", "it is the same pod again");
+    assert_eq!(world.settle(), "", "the pod is adopted, not replaced");
     let pod = &mut world.pods[0].metadata;
     assert_eq!(meta::controller_of(pod), Some(&meta::controller_reference(&world.job)));
     assert_eq!(pod.finalizers, [TRACKING]);

@@ -1,10 +1,10 @@
-//! Counts the ends of pods, each exactly once, whenever the controller dies.
+//! Counts each finished pod exactly once, even if the controller crashes at any point.
 //!
-//! 1. The uid of a pod that has ended is noted in the job's status, and only then its finalizer is removed.
-//! 2. Once the finalizer is gone, the uid is replaced by one more in the count.
+//! 1. The UID of a finished pod is recorded in the Job's status. Only then is the pod's finalizer removed.
+//! 2. Once the finalizer is gone, the UID is removed from the status and the counter is incremented.
 //!
-//! For example, while pod `a` is counted, the status shows `succeeded: 0, uncounted: [a]`, then `succeeded: 1, uncounted: []`.
-//! The index of a pod that has succeeded takes the place of its uid: to note it twice changes nothing.
+//! For example, while pod `a` is counted, the status shows `succeeded: 0, uncounted: [a]`, then `succeeded: 1,
+//! uncounted: []`. In an indexed Job, a succeeded pod is recorded by its index instead of its UID, which is idempotent.
 
 use std::collections::HashSet;
 
@@ -16,7 +16,7 @@ use super::failure_policy::{Effect, effect};
 use super::look::Look;
 use super::pods::{JobPod, Stage};
 
-/// Maximum number of pods to count at once, as in Kubernetes: their uids must not make the status large.
+/// Maximum number of uncounted pods, as in Kubernetes. This bounds the size of the status.
 const MOST: usize = 500;
 
 /// Updates the counts of a status. Returns the pods whose finalizers can be removed once the status is written.
@@ -36,7 +36,7 @@ pub fn count<'a>(look: &Look<'a>, outcome: Option<&Outcome>, status: &mut JobSta
         match pod.stage {
             Stage::Succeeded if is_new && !look.rules.is_indexed => uncounted.succeeded.push(pod.uid().to_owned()),
             Stage::Succeeded => {}
-            // Kubernetes: when a job fails, so do the pods that still run.
+            // As in Kubernetes, the running pods of a failed Job count as failed.
             Stage::Failed | Stage::Terminating | Stage::Active => {
                 let has_failed = pod.has_failed(&look.rules) || is_failure;
                 if is_new && has_failed && effect(look.rules.failure_policy, pod.pod) != Effect::Ignore {
@@ -53,7 +53,7 @@ pub fn count<'a>(look: &Look<'a>, outcome: Option<&Outcome>, status: &mut JobSta
     released
 }
 
-/// Counts the noted pods whose finalizers are gone.
+/// Moves the recorded pods whose finalizers are gone from the uncounted lists to the counters.
 fn count_released(look: &Look<'_>, status: &mut JobStatus) {
     let tracked: HashSet<&str> = look.pods.iter().filter(|pod| pod.is_tracked).map(JobPod::uid).collect();
     let uncounted = status.uncounted_terminated_pods.get_or_insert_default();
@@ -66,7 +66,7 @@ fn count_released(look: &Look<'_>, status: &mut JobStatus) {
     }
 }
 
-/// Whether a pod no longer has to stay.
+/// Returns whether a pod's tracking finalizer can be removed.
 fn can_release(look: &Look<'_>, outcome: Option<&Outcome>, pod: &JobPod<'_>) -> bool {
     let is_replaced = || {
         let waiting = pod.index.and_then(|index| look.to_replace.get(&index));
@@ -78,7 +78,7 @@ fn can_release(look: &Look<'_>, outcome: Option<&Outcome>, pod: &JobPod<'_>) -> 
         || (pod.has_failed(&look.rules) && is_replaced())
 }
 
-/// Converts a count for a status.
+/// Converts a count to the status's integer type, saturating on overflow.
 pub fn number(count: usize) -> i32 {
     i32::try_from(count).unwrap_or(i32::MAX)
 }

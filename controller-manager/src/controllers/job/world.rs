@@ -1,5 +1,5 @@
-//! For tests: simulates a job whose pods run until they are told to end. Its controller can die after any write, and begins
-//! again from what is stored.
+//! Test simulation of a Job whose pods run until the test finishes them. The controller can crash after any write, and
+//! then restarts from the stored state.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,23 +18,23 @@ use super::pods::is_tracked;
 use super::{Work, conditions, plan};
 use crate::runtime::{Action, Key};
 
-/// A job named `j`. Its pods are named by the order of their creation.
+/// A Job named `j`. Its pods are numbered in order of creation.
 pub struct World {
     pub job: Job,
     pub pods: Vec<Pod>,
     pub second: i64,
-    /// All writes: `+0` for a new pod, `-0` for a deletion, `~0` for a finalizer that is gone, the counts of a status,
-    /// and the reasons of events about the job.
+    /// All writes: `+0` for a created pod, `-0` for a deletion, `~0` for a finalizer removal, the counts of each status
+    /// update, and the reasons of the Job's events.
     pub trace: Vec<String>,
-    /// The number of pods that ever were.
+    /// The total number of pods created.
     pub created: usize,
-    /// When the controller wants to look again.
+    /// The requeue delay of the last plan.
     pub wake_after: Option<Duration>,
     memory: Memory,
 }
 
 impl World {
-    /// Creates a job as an apiserver does. Its pods have one container, which is not restarted.
+    /// Creates a Job with the apiserver's defaults. Its pods have one container, which is never restarted.
     pub fn new(spec: &Value) -> Self {
         let containers = json!([{"name": "main", "image": "x"}]);
         let mut json = json!({"metadata": {"namespace": "default", "name": "j", "uid": "job"}, "spec": spec});
@@ -51,7 +51,7 @@ impl World {
         Timestamp::from_second(self.second).unwrap()
     }
 
-    /// Lets the controller look once. It dies after so many writes. Returns whether it wrote anything.
+    /// Reconciles once, and crashes after at most `max_writes` writes. Returns whether the plan had any write.
     pub fn look(&mut self, writes: usize) -> bool {
         self.wake_after = None;
         if conditions::is_finished(&self.job) {
@@ -83,7 +83,7 @@ impl World {
         count > 0
     }
 
-    /// Lets the controller look until there is nothing left to write. Returns what it did.
+    /// Reconciles until there is nothing left to write. Returns the trace.
     pub fn settle(&mut self) -> String {
         self.trace.clear();
         for _ in 0..99 {
@@ -91,7 +91,7 @@ impl World {
                 return self.trace.join(" ");
             }
         }
-        unreachable!("does not settle: {:?}", self.trace);
+        unreachable!("the Job did not settle: {:?}", self.trace);
     }
 
     fn write(&mut self, action: Action) {
@@ -128,7 +128,7 @@ impl World {
         }
     }
 
-    /// The counts of the status, those that are not final after a plus, and its conditions.
+    /// Formats the status counts, with uncounted pods after a plus, followed by the true conditions.
     pub fn counts(&self) -> String {
         let status = &self.job.status;
         let uncounted = status.uncounted_terminated_pods.clone().unwrap_or_default();
@@ -152,7 +152,7 @@ impl World {
         self.sweep();
     }
 
-    /// Deletes a pod. One that runs has time to end.
+    /// Marks a pod for deletion. A running pod remains until it terminates.
     pub fn delete(&mut self, uid: &str) {
         self.trace.push(format!("-{uid}"));
         let deadline = Time::from_timestamp(self.now());
@@ -162,7 +162,7 @@ impl World {
         self.sweep();
     }
 
-    /// Removes the pods that nothing holds any longer.
+    /// Removes deleted pods that have terminated and have no finalizers.
     fn sweep(&mut self) {
         self.pods.retain(|pod| {
             let is_going = pod.metadata.deletion_timestamp.is_some();
@@ -170,7 +170,7 @@ impl World {
         });
     }
 
-    /// Ends the pod with this exit code.
+    /// Terminates a pod with the given exit code.
     pub fn end(&mut self, uid: &str, exit_code: i32) {
         let finished_at = Time::from_timestamp(self.now());
         let ended = ContainerStateTerminated { exit_code, finished_at, ..Default::default() };
@@ -182,12 +182,12 @@ impl World {
         self.sweep();
     }
 
-    /// The uid of the first pod that runs and is not being deleted.
+    /// Returns the UID of the first active pod.
     pub fn running(&self) -> Option<String> {
         self.pods.iter().find(|pod| is_pod_active(pod)).map(|pod| pod.metadata.uid.clone())
     }
 
-    /// Ends a pod that is being deleted. Returns whether there was one.
+    /// Terminates one pod that is being deleted. Returns whether there was such a pod.
     pub fn stop_one(&mut self) -> bool {
         let stopping = self.pods.iter().find(|pod| !is_pod_active(pod) && !is_pod_terminal(pod));
         let Some(uid) = stopping.map(|pod| pod.metadata.uid.clone()) else { return false };
@@ -195,12 +195,12 @@ impl World {
         true
     }
 
-    /// Whether a pod still waits to be counted.
+    /// Returns whether any pod still has the tracking finalizer.
     pub fn has_tracked(&self) -> bool {
         self.pods.iter().any(|pod| is_tracked(&pod.metadata))
     }
 
-    /// The reason of the condition by which the job is over.
+    /// Returns the reason of the Job's terminal condition, or an empty string if it is not finished.
     pub fn reason(&self) -> &str {
         let ends = [conditions::COMPLETE, conditions::FAILED];
         let found = ends.iter().find_map(|kind| conditions::holding(&self.job.status, kind));

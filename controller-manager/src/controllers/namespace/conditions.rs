@@ -1,4 +1,5 @@
-//! Reports the reasons why a deleted namespace is still there, as Kubernetes' namespace controller reports it.
+//! Builds the conditions that explain why a terminating namespace still exists, matching Kubernetes' namespace
+//! controller.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +25,8 @@ const ALL: [(&str, &str, &str); 5] = [
     (FINALIZERS, "ContentHasNoFinalizers", "All content-preserving finalizers finished"),
 ];
 
-/// Returns the conditions of a namespace in which these objects remain. A condition that says the same as before keeps
-/// the time of its last transition.
+/// Returns the conditions of a namespace with the `remaining` objects. An unchanged condition keeps its last transition
+/// time.
 pub fn conditions(before: &[NamespaceCondition], remaining: &[Object], now: Timestamp) -> Vec<NamespaceCondition> {
     let resources = tally(remaining.iter().map(|object| {
         let info = object.kind().info();

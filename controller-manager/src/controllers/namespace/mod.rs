@@ -1,4 +1,5 @@
-//! Empties namespaces that are being deleted, and reports what keeps them.
+//! The namespace controller, which deletes the contents of terminating namespaces and reports what blocks their
+//! deletion.
 
 mod conditions;
 
@@ -13,18 +14,18 @@ use squall_api::{Kind, Object};
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// The finalizer in the metadata of namespaces that an earlier version stored, which has the same meaning.
+/// The equivalent finalizer that earlier versions of Squall stored in a namespace's `metadata.finalizers`.
 const EARLIER: &str = "squall.dev/namespace-content";
 const RETRY: Duration = Duration::from_millis(200);
 
-/// Empties namespaces.
+/// Deletes the contents of terminating namespaces.
 pub struct NamespaceController;
 
 /// A namespace and the objects in it.
 pub struct Observed {
     namespace: Arc<Namespace>,
     content: Vec<Object>,
-    /// The kinds that users have defined, whose objects are in namespaces.
+    /// The namespaced custom resource kinds.
     customs: Vec<Kind>,
     /// Whether the caches of all kinds have reached the revision at which the namespace was deleted.
     complete: bool,
@@ -50,7 +51,7 @@ impl Controller for NamespaceController {
         let kinds = all.iter().filter(|_| leaving);
         let objects = kinds.flat_map(|kind| caches.objects(*kind)).filter(|object| object.meta().namespace == key.name);
         let deleted = parse_resource_version(&namespace.metadata.resource_version).unwrap_or(u64::MAX);
-        // A kind that was defined before may have objects here.
+        // Wait for the CRD cache too: a kind that was defined before the deletion may have objects in this namespace.
         let needed = all.iter().chain([&CachedKind::CustomResourceDefinition]);
         let complete = needed.into_iter().all(|kind| caches.reached(*kind) >= deleted);
         let customs = all.iter().map(|kind| kind.kind()).filter(|kind| kind.is_custom());
@@ -70,7 +71,7 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
         if is_held {
             return Plan::default();
         }
-        // An earlier version stored it.
+        // The namespace was stored by an earlier version, without the finalizer.
         let mut changed = namespace.clone();
         changed.spec.finalizers.push(NAMESPACE_CONTENT.to_owned());
         return Plan::of(vec![Action::Finalize(Box::new(changed.into()))]);
@@ -84,8 +85,8 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
     if !observed.complete {
         return Plan { wake_after: Some(RETRY), ..Plan::default() };
     }
-    // Kinds that no controller reads are not cached. They are deleted last, when no new objects can be added.
-    // So are the objects of users' kinds, whose owners may need what was there.
+    // Kinds that no controller reads are not cached, so they are deleted last, when no new objects can be added. Custom
+    // resources are also deleted last, because their controllers may need the other objects.
     let uncached = Kind::all_stored().filter(|kind| kind.info().is_namespaced() && CachedKind::of(*kind).is_none());
     let uncached = observed.customs.iter().copied().chain(uncached);
     let name = &namespace.metadata.name;
@@ -101,11 +102,11 @@ fn plan(observed: &Observed, now: Timestamp) -> Plan {
     Plan::of(actions)
 }
 
-/// Deletes the content, and reports what was deleted before and is still there.
+/// Deletes the namespace's contents, and reports the objects that are still terminating.
 fn empty(observed: &Observed, now: Timestamp) -> Plan {
     let (leaving, staying): (Vec<Object>, Vec<Object>) =
         observed.content.iter().cloned().partition(|object| object.meta().deletion_timestamp.is_some());
-    // Kubernetes: the pods go first, so that none of them misses what it needs.
+    // As in Kubernetes, delete pods first, so that no running pod loses an object that it depends on.
     let is_pod = |object: &Object| object.kind() == Kind::Pod;
     let has_pods = observed.content.iter().any(is_pod);
     let mut actions: Vec<Action> = staying
@@ -174,7 +175,7 @@ mod tests {
         assert!(matches!(empty[..], [Action::DeleteAll { kind: Kind::Event, .. }, Action::Finalize(_)]));
         assert!(stored(empty.last()).spec.finalizers.is_empty());
         namespace.spec.finalizers = vec!["other".to_owned()];
-        assert!(actions(&namespace, &[]).is_empty(), "another controller's work is not done");
+        assert!(actions(&namespace, &[]).is_empty(), "another controller's finalizer is left alone");
     }
 
     #[test]

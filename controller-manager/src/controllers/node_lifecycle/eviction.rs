@@ -1,4 +1,4 @@
-//! Which pods have to leave a tainted node, and when.
+//! Taint-based eviction: decides which pods must leave a tainted node, and when.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use squall_process::Timing;
 
 use crate::runtime::{Action, Plan};
 
-/// Deletes the pods whose time on a tainted node is over, after stating the reason in their status.
+/// Deletes the pods whose tolerations have expired, after setting their `DisruptionTarget` condition.
 pub fn evict(node: &Node, pods: &[Arc<Pod>], profile: &Timing, now: Timestamp, plan: &mut Plan) {
     for pod in pods.iter().filter(|pod| pod.metadata.deletion_timestamp.is_none()) {
         match time_left(node, pod, profile, now) {
@@ -39,7 +39,7 @@ fn no_execute(node: &Node) -> impl Iterator<Item = &Taint> {
     node.spec.taints.iter().filter(|taint| taint.effect == "NoExecute")
 }
 
-/// Returns how long the pod may still stay on the node; `None` if for ever.
+/// Returns how long the pod may stay on the node, or `None` if there is no limit.
 fn time_left(node: &Node, pod: &Pod, profile: &Timing, now: Timestamp) -> Option<Duration> {
     let left = |taint: &Taint| {
         let Some(toleration) = toleration(pod, taint) else { return Some(Duration::ZERO) };
@@ -49,13 +49,14 @@ fn time_left(node: &Node, pod: &Pod, profile: &Timing, now: Timestamp) -> Option
     no_execute(node).filter_map(left).min()
 }
 
-/// Returns the toleration that a pod has for a taint. Kubernetes: the first that covers it, even if another one has less
-/// time or more.
+/// Returns the pod's toleration for a taint. As in Kubernetes, the first match applies, regardless of the durations of
+/// later matches.
 fn toleration<'a>(pod: &'a Pod, taint: &Taint) -> Option<&'a Toleration> {
     pod.spec.tolerations.iter().find(|toleration| covers(toleration, taint))
 }
 
-/// When the pod came to its node. Kubernetes: a pod that comes after the taint has all its seconds too.
+/// Returns when the pod was scheduled. As in Kubernetes, a pod that arrives after the taint gets its full toleration
+/// time.
 fn arrival(pod: &Pod) -> Timestamp {
     let scheduled = pod_condition(pod, "PodScheduled").map(|condition| condition.last_transition_time);
     scheduled.unwrap_or(pod.metadata.creation_timestamp).timestamp()
@@ -99,7 +100,7 @@ mod tests {
     use super::*;
     use serde_json::{Value, json};
 
-    /// The time that a pod has left on a node whose taints were added at second 100.
+    /// Returns the seconds that a pod may stay on a node whose taints were added at second 100.
     fn left(taints: &[&str], tolerations: Value, second: i64) -> Option<u64> {
         let taint = |key: &&str| json!({"key": key, "effect": "NoExecute", "timeAdded": "1970-01-01T00:01:40Z"});
         let taints: Vec<Value> = taints.iter().map(taint).collect();

@@ -1,4 +1,4 @@
-//! Node health: which nodes are silent, how much of a zone is unhealthy, and how fast nodes may be given up.
+//! Tracks node heartbeats and zone health, and limits the rate at which nodes are tainted for eviction.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -9,34 +9,35 @@ use squall_process::Timing;
 
 const ZONE: &str = "topology.kubernetes.io/zone";
 
-/// The heartbeats of nodes, timed by our own clock.
+/// Node heartbeats, timed by the controller's clock.
 #[derive(Default)]
 pub struct Health {
     /// The last heartbeat of each node and when it was seen.
     heard: HashMap<String, (String, Instant)>,
     /// Nodes that `is_new` has been called for.
     known: HashSet<String>,
-    /// When a node of each zone was last given up, that is, tainted for eviction.
+    /// When a node was last tainted for eviction, by zone.
     given_up: HashMap<String, Instant>,
-    /// The last survey, and when it was made.
+    /// The cached zone summary, and when it was computed.
     survey: Option<(Instant, Arc<Survey>)>,
 }
 
-/// How long a survey is good for, for each node: it looks at all of them, and each of them asks for it.
+/// How long the zone summary is cached, per node. Every node's reconciliation needs the summary, and computing it
+/// visits every node.
 const SURVEY_FOR_A_NODE: Duration = Duration::from_micros(50);
 
-/// How much of the cluster is unhealthy. Kubernetes: if all nodes are, a network fault is more likely than a fault of
-/// every node, and no pod is evicted; if most of a zone is, eviction is slow or stops.
+/// How much of the cluster is unhealthy. As in Kubernetes, no pod is evicted if all nodes are unhealthy, because a
+/// network fault is the likelier cause. If most of a zone is unhealthy, eviction slows down or stops.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Trouble {
-    /// Fewer than most nodes of the zone, or a whole zone while others are healthy.
+    /// A minority of the zone is unhealthy, or the whole zone is while other zones are healthy.
     Some,
-    /// Most nodes of the zone.
+    /// Most of the zone is unhealthy.
     Most {
         /// Whether the zone has more than 50 nodes.
         large: bool,
     },
-    /// All nodes of the cluster.
+    /// All nodes of the cluster are unhealthy.
     All,
 }
 
@@ -46,7 +47,7 @@ impl Health {
         self.known.insert(node.to_owned())
     }
 
-    /// Returns how long a node has been silent, given its latest heartbeat.
+    /// Records a node's latest heartbeat, and returns the time since the heartbeat last changed.
     pub fn silence(&mut self, node: &str, beat: &str) -> Duration {
         match self.heard.get(node) {
             Some((last, since)) if last == beat => since.elapsed(),
@@ -57,7 +58,8 @@ impl Health {
         }
     }
 
-    /// Returns the last survey of so many nodes if it is recent, or makes one.
+    /// Returns the cached zone summary if it is recent enough for a cluster of `nodes` nodes, or else computes a new
+    /// summary.
     pub fn survey(&mut self, nodes: usize, make: impl FnOnce(&mut Self) -> Survey) -> Arc<Survey> {
         let lasting = SURVEY_FOR_A_NODE.saturating_mul(u32::try_from(nodes).unwrap_or(u32::MAX));
         if let Some((at, survey)) = &self.survey
@@ -70,14 +72,15 @@ impl Health {
         survey
     }
 
-    /// Forgets nodes that no longer exist.
+    /// Removes the state of nodes that no longer exist.
     pub fn keep(&mut self, there: &HashSet<&str>) {
         self.heard.retain(|node, _| there.contains(node.as_str()));
         self.known.retain(|node| there.contains(node.as_str()));
     }
 
-    /// Whether one more node of the zone may be given up now; if so, counts it as given up. Kubernetes: one every 10 s,
-    /// and one every 100 s in a large zone that is mostly unhealthy.
+    /// Returns whether another node in the zone may be tainted for eviction now and, if so, records the eviction. As in
+    /// Kubernetes, the rate is one node every 10 seconds, or every 100 seconds in a large zone that is mostly
+    /// unhealthy.
     pub fn may_give_up(&mut self, node: &Node, trouble: Trouble, timing: &Timing) -> bool {
         let seconds = match trouble {
             Trouble::Some => 10,
@@ -97,16 +100,16 @@ fn zone(node: &Node) -> &str {
     node.metadata.labels.get(ZONE).map_or("", String::as_str)
 }
 
-/// The healthy and the unhealthy nodes at one moment, by zone.
+/// The numbers of healthy and unhealthy nodes in each zone.
 #[derive(Debug, Default)]
 pub struct Survey {
     any_well: bool,
-    /// The number of nodes, and how many of them are not healthy.
+    /// The total and unhealthy node counts, by zone.
     zones: HashMap<String, (usize, usize)>,
 }
 
 impl Survey {
-    /// Counts all nodes, each with whether it is healthy.
+    /// Summarizes all nodes, each given with whether it is healthy.
     pub fn of<'a>(nodes: impl Iterator<Item = (&'a Node, bool)>) -> Self {
         let mut survey = Self::default();
         for (node, well) in nodes {
@@ -123,12 +126,12 @@ impl Survey {
         survey
     }
 
-    /// Returns how much of the cluster around a node is unhealthy.
+    /// Returns the disruption state that applies to a node.
     pub fn trouble(&self, node: &Node) -> Trouble {
         let (size, unwell) = self.zones.get(zone(node)).copied().unwrap_or_default();
         match () {
             () if !self.any_well => Trouble::All,
-            // Kubernetes: at least 55 % of the zone, and more than two nodes.
+            // Kubernetes' threshold: at least 55% of the zone, and more than two nodes.
             () if unwell > 2 && unwell < size && unwell.saturating_mul(100) >= size.saturating_mul(55) => {
                 Trouble::Most { large: size > 50 }
             }
@@ -157,12 +160,12 @@ mod tests {
     #[test]
     fn trouble_is_counted_by_zone() {
         assert_eq!(around(&[("a", false), ("a", true), ("a", true)]), Trouble::Some);
-        assert_eq!(around(&[("a", false), ("a", false), ("a", true)]), Trouble::Some, "two nodes are not many");
+        assert_eq!(around(&[("a", false), ("a", false), ("a", true)]), Trouble::Some, "two nodes are below the threshold");
         assert_eq!(around(&[("a", false), ("a", false), ("a", false), ("a", true)]), Trouble::Most { large: false });
         assert_eq!(
             around(&[("a", false), ("a", false), ("a", false), ("b", true)]),
             Trouble::Some,
-            "the zone as a whole"
+            "the whole zone is unhealthy"
         );
         assert_eq!(around(&[("a", false), ("b", false)]), Trouble::All);
         assert_eq!(around(&[("a", false)]), Trouble::All);
@@ -184,7 +187,7 @@ mod tests {
         let mut health = Health::default();
         assert!(health.is_new("a") && !health.is_new("a"));
         assert_eq!(health.silence("a", "1"), Duration::ZERO);
-        // It ends as soon as the clock has moved.
+        // This loop ends as soon as the clock advances.
         while health.silence("a", "1").is_zero() {}
         assert_eq!(health.silence("a", "2"), Duration::ZERO);
         health.keep(&HashSet::new());

@@ -1,5 +1,7 @@
-//! Handles nodes that fall silent: their conditions become Unknown, and their pods count as not ready and are deleted
-//! after the time that they tolerate. `health` counts silent nodes, `taints` sets taints, `eviction` deletes pods.
+//! The node lifecycle controller. When a node stops sending heartbeats, its conditions become `Unknown`, its pods are
+//! marked not ready, and the pods are evicted once their tolerations expire.
+//!
+//! `health` tracks heartbeats and zone health, `taints` sets taints, and `eviction` deletes pods.
 
 mod eviction;
 mod health;
@@ -22,7 +24,7 @@ use health::{Health, Survey, Trouble};
 
 const SILENT: &str = "Kubelet stopped posting node status.";
 
-/// Monitors the heartbeats of nodes, by its own clock.
+/// Monitors node heartbeats, using the controller's own clock.
 pub struct NodeLifecycleController {
     timing: Timing,
     health: Mutex<Health>,
@@ -36,14 +38,14 @@ pub struct Observed {
     is_new: bool,
     /// Time since its last heartbeat was seen.
     silence: Duration,
-    /// How much of the cluster around it is unhealthy.
+    /// How much of the node's zone or the cluster is unhealthy.
     trouble: Trouble,
-    /// Whether it needs to be given up and the rate limit of its zone allows it now.
+    /// Whether the node needs a `NoExecute` taint and its zone's rate limit allows adding it now.
     may_give_up: bool,
 }
 
 impl NodeLifecycleController {
-    /// Creates a controller that has seen no heartbeat yet.
+    /// Creates a controller that has not observed any heartbeat.
     pub fn new(timing: Timing) -> Self {
         Self { timing, health: Mutex::default() }
     }
@@ -74,9 +76,9 @@ impl Controller for NodeLifecycleController {
             health.silence(&node.metadata.name, &beat(node, lease.as_deref()))
         };
         let own = silence(&mut health, &node);
-        // Heartbeats do not coincide: when the first node exceeds the grace period, the last may have been silent for
-        // one heartbeat less. So a node that has missed more than two does not count as healthy, and neither does one
-        // that was already marked before we started.
+        // Heartbeats are not synchronized: when the first node exceeds the grace period, the last node may have been
+        // silent for one heartbeat less. A node that has missed more than two heartbeats therefore counts as unhealthy,
+        // as does a node that was already marked before the controller started.
         let suspicious = self.timing.node_grace.checked_div(2).unwrap_or_default();
         let survey = health.survey(caches.nodes.len(), |health| {
             let nodes = caches.nodes.all();
@@ -104,8 +106,8 @@ fn ready_status(node: &Node) -> &str {
     ready_condition(node).map_or("", |condition| &condition.status)
 }
 
-/// A node's last sign of life. Kubernetes: a node that has returned counts as heard as soon as its kubelet reports its
-/// status, even before it renews its Lease.
+/// Returns a value that changes with each heartbeat of a node. As in Kubernetes, a status report counts as a heartbeat,
+/// so a returning node recovers even before it renews its Lease.
 fn beat(node: &Node, lease: Option<&Lease>) -> String {
     let renewed = lease.map_or("", |lease| &lease.metadata.resource_version);
     let reported = ready_condition(node).map(|condition| condition.last_heartbeat_time.timestamp());
@@ -133,7 +135,8 @@ fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
         plan.actions.push(Action::Update(Box::new(changed.into())));
         return plan;
     }
-    // If all nodes are silent, their pods may still serve: our own outage must not leave services without endpoints.
+    // If all nodes are silent, their pods may still be serving. A control plane outage must not leave Services without
+    // endpoints.
     if observed.trouble != Trouble::All && !matches!(ready_status(node), "" | "True") {
         let ready = observed.pods.iter().filter(|pod| is_pod_ready(pod));
         plan.actions.extend(ready.flat_map(|pod| not_ready(pod, now)));
@@ -255,11 +258,11 @@ mod tests {
             ..Toleration::default()
         });
         tainted.pods = vec![Arc::new(pod.clone())];
-        // Each plan is made anew, as by a process that was started again.
+        // The plan keeps no state between calls, so this also holds across controller restarts.
         tainted.node = Arc::new(updated(at(&tainted, 100)));
         assert!(at(&tainted, 129).actions.is_empty());
         assert!(matches!(at(&tainted, 130).actions.last(), Some(Action::Delete { .. })));
-        // A pod that came later has all its seconds.
+        // A pod that arrives after the taint gets its full toleration time.
         pod.metadata.creation_timestamp = Time { seconds: 120, nanos: 0 };
         tainted.pods = vec![Arc::new(pod)];
         assert!(at(&tainted, 149).actions.is_empty());
@@ -279,7 +282,7 @@ mod tests {
         assert_eq!(updated(at(&silent, 1_000)).spec.taints.len(), 2);
     }
 
-    /// Kubernetes 77864: an outage of the control plane left services without endpoints.
+    /// Kubernetes issue 77864: a control plane outage left Services without endpoints.
     #[test]
     fn when_all_nodes_are_silent_nobody_is_evicted_and_ready_pods_stay_ready() {
         let mut silent = observed("Unknown", 99);
@@ -291,7 +294,7 @@ mod tests {
         silent.node = Arc::new(updated(at(&silent, 102)));
         assert!(silent.node.spec.taints.iter().all(|taint| taint.effect != "NoExecute"));
         assert!(at(&silent, 9_999).actions.is_empty());
-        // The taints of users still count.
+        // Taints set by users still cause evictions.
         let by_hand = Taint { key: "maint".to_owned(), effect: "NoExecute".to_owned(), ..Taint::default() };
         Arc::get_mut(&mut silent.node).unwrap().spec.taints.push(by_hand);
         silent.node = Arc::new(updated(at(&silent, 9_999)));

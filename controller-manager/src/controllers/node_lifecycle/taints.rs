@@ -1,4 +1,4 @@
-//! The taints that follow from a node's state. Taints set by others stay.
+//! Computes the taints that reflect a node's state. Other taints are preserved.
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Node, Taint};
@@ -20,7 +20,7 @@ fn key_of(node: &Node) -> Option<&'static str> {
     }
 }
 
-/// Whether the node needs a NoExecute taint that it does not have yet.
+/// Returns whether the node needs a `NoExecute` taint that it does not have yet.
 pub fn needs_giving_up(node: &Node) -> bool {
     key_of(node).is_some_and(|key| !has(&node.spec.taints, key, "NoExecute"))
 }
@@ -29,8 +29,8 @@ fn has(taints: &[Taint], key: &str, effect: &str) -> bool {
     taints.iter().any(|taint| taint.key == key && taint.effect == effect)
 }
 
-/// Returns the taints that the node should have. A node that is not ready gets no new pods. Its own pods have to leave
-/// only when it is the node's turn, and not at all while all nodes are unhealthy.
+/// Returns the taints that the node should have. A node that is not ready always gets a `NoSchedule` taint. It gets a
+/// `NoExecute` taint only if `may_evict` is set and some node in the cluster is healthy.
 pub fn wanted(node: &Node, may_give_up: bool, trouble: Trouble, now: Timestamp) -> Vec<Taint> {
     let key = key_of(node);
     let stays = |taint: &&Taint| match taint.key.as_str() {
@@ -41,8 +41,8 @@ pub fn wanted(node: &Node, may_give_up: bool, trouble: Trouble, now: Timestamp) 
         _ => true,
     };
     let mut taints: Vec<Taint> = node.spec.taints.iter().filter(stays).cloned().collect();
-    // A taint that a user sets has no time. Tolerations count from the first look at it, however often this process is
-    // replaced: the time is kept with the taint.
+    // A taint set by a user has no `timeAdded`. Store the time when it is first observed, so that toleration timers
+    // survive controller restarts.
     for taint in taints.iter_mut().filter(|taint| taint.effect == "NoExecute" && taint.time_added.is_none()) {
         taint.time_added = Some(Time::from_timestamp(now));
     }

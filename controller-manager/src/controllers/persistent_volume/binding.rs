@@ -1,5 +1,5 @@
-//! A binding has four writes, in Kubernetes' order: the volume, its phase, the claim, its phase. After a crash between
-//! them, the rest follows from what is stored.
+//! Binds a claim to a volume with four writes, in Kubernetes' order: the volume's spec, the volume's phase, the claim's
+//! spec, and the claim's phase. After a crash between writes, the remaining writes are derived from the stored state.
 
 use jiff::Timestamp;
 use serde_json::json;
@@ -12,8 +12,8 @@ use super::volume::Volume;
 use super::words::{BIND_COMPLETED, BOUND_BY_CONTROLLER, YES};
 use crate::runtime::Action;
 
-/// Returns the next writes of a binding; none if it is complete. They write each object once, since the answer to a write
-/// has the version that the next one needs.
+/// Returns the next writes of a binding, or nothing if it is complete. Each object is written at most once, because a
+/// second write would need the resource version that the first returns.
 pub fn bind(volume: &Volume, claim: &PersistentVolumeClaim, now: Timestamp) -> Vec<Action> {
     if let Some(reserved) = reserved(volume, claim) {
         return vec![Action::Update(Box::new(reserved))];
@@ -23,7 +23,7 @@ pub fn bind(volume: &Volume, claim: &PersistentVolumeClaim, now: Timestamp) -> V
     phase.into_iter().chain(of_claim).collect()
 }
 
-/// Returns the volume with a reference to the claim; `None` if it has it.
+/// Returns the volume with its `claimRef` set to the claim, or `None` if it is already set.
 pub fn reserved(volume: &Volume, claim: &PersistentVolumeClaim) -> Option<Object> {
     let meta = &claim.metadata;
     let is_kept = is_for(volume, claim);
@@ -33,12 +33,12 @@ pub fn reserved(volume: &Volume, claim: &PersistentVolumeClaim) -> Option<Object
     let info = PersistentVolumeClaim::kind().info();
     let reference = json!({"kind": info.kind, "apiVersion": info.api_version(), "namespace": meta.namespace,
         "name": meta.name, "uid": meta.uid, "resourceVersion": meta.resource_version});
-    // Kubernetes: what a user has kept for the claim stays so if the binding is undone.
+    // As in Kubernetes, a volume that a user pre-bound to the claim stays pre-bound if the binding is undone.
     let annotations = if is_kept { json!({}) } else { json!({BOUND_BY_CONTROLLER: YES}) };
     Some(volume.patched(json!({"metadata": {"annotations": annotations}, "spec": {"claimRef": reference}})))
 }
 
-/// Returns the write of the volume's name into the claim; `None` if it has it.
+/// Returns the update that sets the claim's `volumeName`, or `None` if it is already set.
 fn named(claim: &PersistentVolumeClaim, volume: &Volume) -> Option<Action> {
     let mut changed = claim.clone();
     let annotations = &mut changed.metadata.annotations;
@@ -50,14 +50,16 @@ fn named(claim: &PersistentVolumeClaim, volume: &Volume) -> Option<Action> {
     (changed != *claim).then(|| Action::Update(Box::new(changed.into())))
 }
 
-/// Returns the write of the claim's phase, and of what it has of its volume; `None` if nothing changes.
+/// Returns the status update that sets the claim's phase and the fields copied from its volume, or `None` if nothing
+/// changes.
 pub fn enter(claim: &PersistentVolumeClaim, phase: &str, volume: Option<&Volume>) -> Option<Action> {
     let mut changed = claim.clone();
     let status = &mut changed.status;
     match volume {
         Some(volume) => {
             status.access_modes.clone_from(&volume.access_modes);
-            // Kubernetes: later, the file system may have another size than the volume.
+            // As in Kubernetes, copy the capacity only on a phase change, because the file system's size may later
+            // differ from the volume's.
             if status.phase != phase {
                 status.capacity.clone_from(&volume.capacity);
                 status.current_volume_attributes_class_name.clone_from(&volume.attributes_class);

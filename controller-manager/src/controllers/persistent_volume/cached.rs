@@ -1,4 +1,4 @@
-//! Claims, volumes and classes in the caches: what a decision about one of them looks at, and whom its change concerns.
+//! Reads claims, volumes and StorageClasses from the caches, and maps their changes to the keys to reconcile.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use super::words::{BIND_COMPLETED, SELECTED_NODE};
 use super::{claims, pods, provision, volumes};
 use crate::runtime::{CachedKind, Caches, Key, ObjectChange};
 
-/// Returns the kinds that decisions about claims read.
+/// Returns the storage kinds that must be cached.
 pub fn kinds() -> Vec<Kind> {
     [Some(PersistentVolumeClaim::kind()), Volume::kind(), Class::kind()].into_iter().flatten().collect()
 }
@@ -38,7 +38,7 @@ fn key(meta: &ObjectMeta) -> Key {
     Key::new(&meta.namespace, &meta.name)
 }
 
-/// Returns the claims and volumes that a change concerns.
+/// Returns the keys of the claims and volumes affected by a change.
 pub fn keys(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
     let (CachedKind::Untyped(kind), Some(meta)) = (change.kind, change.latest()) else { return Vec::new() };
     let others = match () {
@@ -51,7 +51,7 @@ pub fn keys(change: &ObjectChange, caches: &Caches) -> Vec<Key> {
     [key(meta)].into_iter().chain(others).collect()
 }
 
-/// Returns all claims and volumes.
+/// Returns the keys of all claims and volumes.
 pub fn all_keys(caches: &Caches) -> Vec<Key> {
     let volumes = Volume::kind().map(|kind| caches.kept_keys(kind)).unwrap_or_default();
     caches.kept_keys(PersistentVolumeClaim::kind()).into_iter().chain(volumes).collect()
@@ -63,8 +63,8 @@ fn volumes_of(caches: &Caches, uid: &str) -> Vec<Key> {
     read_all(caches, Volume::kind(), |volume| refers(volume).then(|| key(&volume.metadata)))
 }
 
-/// Returns the claims that may have waited for a change of a volume: the one that it is for, those that may want it if it
-/// is free, or those that lose it if it is gone.
+/// Returns the claims affected by a change to a volume: the claim that the volume references, all unbound claims if the
+/// volume is free, or the claims that reference the volume if it was deleted.
 fn claims_of(caches: &Caches, volume: &str) -> Vec<Key> {
     match find_volume(caches, volume) {
         Some(Volume { claim: Some(claim), .. }) => vec![Key::new(claim.namespace, claim.name)],
@@ -81,17 +81,18 @@ fn unbound_claims(caches: &Caches) -> Vec<Key> {
     read_all(caches, Some(PersistentVolumeClaim::kind()), |claim| (!is_bound(claim)).then(|| key(&claim.metadata)))
 }
 
-/// Returns a volume.
+/// Returns the volume with the given name.
 pub fn find_volume(caches: &Caches, name: &str) -> Option<Volume> {
     Volume::read(&caches.find(CachedKind::Untyped(Volume::kind()?), "", name)?)
 }
 
-/// Returns a class.
+/// Returns the StorageClass with the given name.
 pub fn find_class(caches: &Caches, name: &str) -> Option<Class> {
     Class::read(&caches.find(CachedKind::Untyped(Class::kind()?), "", name)?)
 }
 
-/// Returns the volumes that a claim may get: the one that was made for it, or all that are free or kept for it.
+/// Returns the candidate volumes for a claim: the volume provisioned for it, or else all volumes that are free or
+/// pre-bound to it.
 fn volumes_for(caches: &Caches, claim: &PersistentVolumeClaim) -> Vec<Volume> {
     if let Some(made) = find_volume(caches, &provision::volume_name(claim)) {
         return vec![made];
@@ -115,13 +116,13 @@ fn read(volume: &KeptObject) -> Option<Volume> {
     Volume::read(&Object::Kept(Box::new(volume.clone())))
 }
 
-/// Whether a cache shows every object that was there when another one was written.
+/// Returns whether the cache of `kind` has caught up with the resource version of `written`.
 fn is_complete(caches: &Caches, kind: Option<Kind>, written: &ObjectMeta) -> bool {
     let version = parse_resource_version(&written.resource_version).unwrap_or_default();
     kind.is_some_and(|kind| caches.reached(CachedKind::Untyped(kind)) >= version)
 }
 
-/// Collects what a decision about a claim looks at.
+/// Collects the state needed to reconcile a claim.
 pub fn observe_claim(caches: &Caches, key: &Key) -> Option<claims::Observed> {
     let claim: PersistentVolumeClaim = caches.kept(&key.namespace, &key.name)?;
     let annotations = &claim.metadata.annotations;
@@ -137,7 +138,7 @@ pub fn observe_claim(caches: &Caches, key: &Key) -> Option<claims::Observed> {
     let mut pods = if is_delayed { caches.pods.in_namespace(&key.namespace) } else { Vec::new() };
     pods.retain(|pod| !is_pod_terminal(pod) && pods::uses(pod, &key.name));
     let waiting = pods.iter().filter(|pod| pod.spec.node_name.is_empty());
-    // Earlier releases ran pods whatever their claims had. Such a pod is the first one.
+    // Earlier releases ran pods regardless of their claims. Such a running pod counts as the first consumer.
     let running = pods.iter().find(|pod| pod.status.phase == "Running");
     let first = annotations.get(SELECTED_NODE).or_else(|| running.map(|pod| &pod.spec.node_name));
     let nodes = match first {
@@ -157,7 +158,7 @@ pub fn observe_claim(caches: &Caches, key: &Key) -> Option<claims::Observed> {
     })
 }
 
-/// Collects what a decision about a volume looks at.
+/// Collects the state needed to reconcile a volume.
 pub fn observe_volume(caches: &Caches, name: &str, resync: Duration) -> Option<volumes::Observed> {
     let volume = find_volume(caches, name)?;
     let claim = volume.claim.as_ref().and_then(|claim| caches.kept(&claim.namespace, &claim.name));

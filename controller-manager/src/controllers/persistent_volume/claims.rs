@@ -1,4 +1,4 @@
-//! Decides about a claim (Kubernetes: `syncClaim`): binds it, has a volume made, or says why it waits.
+//! Reconciles a claim (Kubernetes: `syncClaim`): binds it, requests a new volume, or reports why it is pending.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -15,29 +15,29 @@ use super::words::{BIND_COMPLETED, PROVISIONERS, SELECTED_NODE};
 use super::words::{normal, warn};
 use crate::runtime::{Action, Plan};
 
-/// How soon to look again if a cache may lag behind what was read from another one.
+/// Delay before retrying when one cache may lag behind another.
 pub const SOON: Duration = Duration::from_millis(200);
 
-/// A claim, and what it may be bound to.
+/// A claim and the volumes that it could be bound to.
 pub struct Observed {
     pub claim: PersistentVolumeClaim,
-    /// The class that it names, if there is such a class.
+    /// The claim's StorageClass, if it exists.
     pub class: Option<Class>,
-    /// The name of the class for claims that name none.
+    /// The name of the default StorageClass.
     pub default_class: Option<String>,
-    /// The volume that it names.
+    /// The volume that `spec.volumeName` refers to.
     pub named: Option<Volume>,
-    /// The volumes that are free, or kept for it.
+    /// The volumes that are free or pre-bound to the claim.
     pub volumes: Vec<Volume>,
-    /// Whether every volume is known that was there when the claim was written.
+    /// Whether the volume cache has caught up with the claim's resource version.
     pub is_complete: bool,
-    /// The names of pods without a node that use it.
+    /// The names of the unscheduled pods that use the claim.
     pub waiting_pods: Vec<String>,
-    /// The nodes that a volume can be made for: that of the first pod, or all if the claim does not wait for it.
+    /// The nodes that a volume can be provisioned for: the first consumer's node, or all nodes if binding is immediate.
     pub nodes: Vec<Arc<Node>>,
 }
 
-/// Decides about a claim.
+/// Plans the next actions for a claim.
 pub fn plan(observed: &Observed, now: Timestamp) -> Plan {
     let claim = &observed.claim;
     let was_bound = claim.metadata.annotations.contains_key(BIND_COMPLETED);
@@ -48,7 +48,7 @@ pub fn plan(observed: &Observed, now: Timestamp) -> Plan {
     }
 }
 
-/// Finds a volume for a claim that takes any.
+/// Finds a volume for a claim that does not name a specific volume.
 fn find(observed: &Observed, now: Timestamp) -> Plan {
     let Observed { claim, class, .. } = observed;
     let is_delayed = class.as_ref().is_some_and(|class| class.is_delayed);
@@ -78,7 +78,7 @@ fn find(observed: &Observed, now: Timestamp) -> Plan {
     }
 }
 
-/// Asks the provisioner of a class for a volume.
+/// Requests a volume from the provisioner of the claim's StorageClass.
 fn ask(claim: &PersistentVolumeClaim, class: &Class) -> Plan {
     let (object, provisioner) = (ObjectId::of(claim), &class.provisioner);
     if !class.makes_volumes() {
@@ -101,7 +101,7 @@ fn ask(claim: &PersistentVolumeClaim, class: &Class) -> Plan {
     Plan::of(vec![Action::WithEvent { action: Box::new(action), done, failed: None }])
 }
 
-/// Says what a claim waits for that is bound with its first pod.
+/// Returns the event that explains what a `WaitForFirstConsumer` claim is waiting for.
 fn waits(claim: &PersistentVolumeClaim, pods: &[String]) -> Happening {
     let (reason, message) = match pods {
         [] => ("WaitForFirstConsumer", "waiting for first consumer to be created before binding".to_owned()),
@@ -115,7 +115,7 @@ fn pending(claim: &PersistentVolumeClaim, event: Action) -> Plan {
     Plan::of([event].into_iter().chain(enter(claim, "Pending", None)).collect())
 }
 
-/// Binds a claim to the volume that its user names.
+/// Binds a claim to the volume that its `spec.volumeName` refers to.
 fn bind_to_named(observed: &Observed, now: Timestamp) -> Plan {
     let claim = &observed.claim;
     let Some(volume) = &observed.named else { return Plan::of(enter(claim, "Pending", None).into_iter().collect()) };
@@ -132,7 +132,7 @@ fn bind_to_named(observed: &Observed, now: Timestamp) -> Plan {
     }
 }
 
-/// Keeps a claim bound that was bound before, or notes that its volume is lost.
+/// Repairs the binding of a previously bound claim, or marks the claim as `Lost`.
 fn keep(observed: &Observed, now: Timestamp) -> Plan {
     let claim = &observed.claim;
     let (reason, message) = match &observed.named {

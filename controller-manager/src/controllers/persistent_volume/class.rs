@@ -1,4 +1,4 @@
-//! A StorageClass, as decisions read it, and which class a claim has.
+//! A typed view of a StorageClass, and functions that determine a claim's class.
 
 use std::cmp::Reverse;
 
@@ -9,33 +9,31 @@ use squall_api::{Kind, Object, node_affinity};
 
 use super::words;
 
-/// The provisioner of a class whose volumes people make.
+/// The provisioner name of a class whose volumes are created manually.
 pub const NO_PROVISIONER: &str = "kubernetes.io/no-provisioner";
 
-/// How the volumes of a class are made.
+/// The fields of a StorageClass that the controllers use.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub struct Class {
-    /// The name.
     pub name: String,
-    /// The provisioner that makes the volumes.
     pub provisioner: String,
-    /// The reclaim policy of its volumes.
+    /// The reclaim policy of the provisioned volumes.
     pub reclaim_policy: String,
-    /// The options with which volumes are mounted.
+    /// The mount options of the provisioned volumes.
     pub mount_options: Value,
-    /// Whether a claim waits for its first pod (`WaitForFirstConsumer`).
+    /// Whether the binding mode is `WaitForFirstConsumer`.
     pub is_delayed: bool,
-    /// The places where volumes may be; anywhere if there is no term.
+    /// The allowed topologies. Empty means no restriction.
     pub topologies: Vec<NodeSelectorTerm>,
 }
 
 impl Class {
-    /// Returns the kind of classes.
+    /// Returns the StorageClass kind.
     pub fn kind() -> Option<Kind> {
         Kind::find("storage.k8s.io", "storageclasses")
     }
 
-    /// Reads a class; `None` for an object of another form.
+    /// Converts an object, or returns `None` if it is not a schema-defined object.
     pub fn read(object: &Object) -> Option<Self> {
         let Object::Kept(kept) = object else { return None };
         let text = |path: &str| kept.at(path).and_then(Value::as_str).unwrap_or_default().to_owned();
@@ -50,18 +48,18 @@ impl Class {
         })
     }
 
-    /// Whether volumes are made for claims that find none.
+    /// Returns whether the class provisions volumes dynamically.
     pub fn makes_volumes(&self) -> bool {
         !["", NO_PROVISIONER].contains(&self.provisioner.as_str())
     }
 
-    /// Whether a volume may be made for pods on the node.
+    /// Returns whether the class's topologies allow a volume for pods on the node.
     pub fn allows(&self, node: &Node) -> bool {
         self.topologies.is_empty() || self.topologies.iter().any(|term| node_affinity::matches(term, node))
     }
 }
 
-/// Converts the term of a topology, which means what that of a node selector does.
+/// Converts a topology selector term to the equivalent node selector term.
 fn term(term: &Value) -> NodeSelectorTerm {
     let expressions = term.get("matchLabelExpressions").and_then(Value::as_array).into_iter().flatten();
     let requirement = |expression: &Value| NodeSelectorRequirement {
@@ -72,18 +70,18 @@ fn term(term: &Value) -> NodeSelectorTerm {
     NodeSelectorTerm { match_expressions: expressions.map(requirement).collect(), ..NodeSelectorTerm::default() }
 }
 
-/// Returns the name of a claim's class; empty if it wants none, or has none yet.
+/// Returns the name of a claim's StorageClass. The name is empty if the claim requests no class or has none yet.
 pub fn class_of(claim: &PersistentVolumeClaim) -> &str {
     let older = claim.metadata.annotations.get(words::CLASS);
     older.or(claim.spec.storage_class_name.as_ref()).map_or("", String::as_str)
 }
 
-/// Whether a claim says which class it wants, if only that it wants none.
+/// Returns whether a claim specifies a StorageClass, including the empty name.
 pub fn has_class(claim: &PersistentVolumeClaim) -> bool {
     claim.spec.storage_class_name.is_some() || claim.metadata.annotations.contains_key(words::CLASS)
 }
 
-/// Returns the class of claims that name none: the newest, if several are marked so.
+/// Returns the name of the default StorageClass. If several classes are marked as default, the newest wins.
 pub fn default_class<'a>(classes: impl Iterator<Item = &'a KeptObject>) -> Option<String> {
     let age = |class: &&KeptObject| (class.metadata.creation_timestamp.seconds, Reverse(class.metadata.name.clone()));
     classes.filter(|class| class.is_default_class()).max_by_key(age).map(|class| class.metadata.name.clone())

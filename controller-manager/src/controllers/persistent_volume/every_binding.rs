@@ -1,17 +1,17 @@
-//! Every small binding: two claims and two volumes, as far as users can mean them for each other, and a binder that is
-//! stopped after each of its writes. `World` checks after every write that no volume is that of two claims.
+//! Exhaustive test of binding two claims and two volumes, with every combination of pre-binding and a crash after each
+//! write. [`Simulation`] checks after every write that no volume is bound to two claims.
 
 use serde_json::{Value, json};
 
 use super::matching::{Search, best};
 use super::world::{Answer, World};
 
-/// The volume that a claim asks for: any, or one of them.
+/// Returns the possible `volumeName` settings of a claim: unset, or one of the volumes.
 fn wishes() -> [Value; 3] {
     ["", "v0", "v1"].map(|name| json!({"volumeName": name}))
 }
 
-/// For whom a volume is kept: for nobody, or for a claim.
+/// Returns the possible `claimRef` settings of a volume: unset, or one of the claims.
 fn owners() -> [Value; 3] {
     let kept = |name: &str| json!({"claimRef": {"namespace": "n", "name": name}});
     [json!({}), kept("c0"), kept("c1")]
@@ -28,7 +28,7 @@ fn worlds() -> Vec<World> {
     worlds
 }
 
-/// At the end, what is bound is bound from both sides, and no claim waits for a volume that it could have.
+/// Checks that every binding is bidirectional, and that no pending claim has a matching volume.
 fn check_end(world: &World) {
     for (name, claim) in &world.claims {
         let volume = world.volumes.get(&claim.spec.volume_name);

@@ -1,4 +1,4 @@
-//! Which volume fits a claim. The binder and the scheduler choose by it (Kubernetes: `FindMatchingVolume`).
+//! Finds the volume that best matches a claim, for the binder and the scheduler (Kubernetes: `FindMatchingVolume`).
 
 use std::cmp::Ordering;
 
@@ -9,18 +9,18 @@ use squall_api::quantity::{self, Milli};
 use super::class::class_of;
 use super::volume::Volume;
 
-/// The party that looks for a volume, and its purpose.
+/// Which component searches for a volume, and under which restrictions.
 #[derive(Debug, Clone, Copy)]
 pub enum Search<'a> {
-    /// The binder, for a claim that is bound at once.
+    /// The binder, for a claim with immediate binding.
     Everywhere,
-    /// The binder, for a claim that waits for its first pod: only a volume that is kept for it will do.
+    /// The binder, for a `WaitForFirstConsumer` claim. Only a pre-bound volume matches.
     Reserved,
-    /// The scheduler, for a pod that may go to this node.
+    /// The scheduler, for a pod that could run on this node.
     From(&'a Node),
 }
 
-/// Returns the volume for a claim: the one that is kept for it, or else the smallest that fits.
+/// Returns the volume that is pre-bound to the claim, or else the smallest matching volume.
 pub fn best<'a>(
     claim: &PersistentVolumeClaim,
     volumes: impl IntoIterator<Item = &'a Volume>,
@@ -41,7 +41,7 @@ pub fn best<'a>(
         Search::Everywhere | Search::Reserved => true,
     };
     if let Some(kept) = kept.first() {
-        // No other volume will do, even if the pod cannot go to this node.
+        // A pre-bound volume is the only candidate, even if this node cannot access it.
         return Some(*kept).filter(|kept| is_near(kept));
     }
     let fits = |volume: &&Volume| {
@@ -54,13 +54,14 @@ pub fn best<'a>(
     }
 }
 
-/// Kubernetes: the binder first takes a volume that can do little more than it has to.
+/// Orders volumes by their number of access modes, then by size. As in Kubernetes, the binder prefers the least capable
+/// volume.
 fn plainer(one: &Volume, other: &Volume) -> Ordering {
     let rank = |volume: &Volume| (volume.access_modes.len(), volume.size());
     rank(one).cmp(&rank(other))
 }
 
-/// Whether a volume is bound to the claim, or kept for a claim of its name.
+/// Returns whether a volume is bound or pre-bound to the claim.
 pub fn is_for(volume: &Volume, claim: &PersistentVolumeClaim) -> bool {
     let meta = &claim.metadata;
     volume.claim.as_ref().is_some_and(|reference| {
@@ -69,7 +70,7 @@ pub fn is_for(volume: &Volume, claim: &PersistentVolumeClaim) -> bool {
     })
 }
 
-/// Fails if a volume that the claim names does not satisfy it. The error is in Kubernetes' words.
+/// Checks that the volume named by a claim satisfies the claim. Errors use Kubernetes' wording.
 pub fn satisfies(volume: &Volume, claim: &PersistentVolumeClaim) -> Result<(), String> {
     let attributes_class = |class: &Option<String>| class.clone().unwrap_or_default();
     let problem = if volume.meta().deletion_timestamp.is_some() {
@@ -90,7 +91,7 @@ pub fn satisfies(volume: &Volume, claim: &PersistentVolumeClaim) -> Result<(), S
     Err(problem.to_owned())
 }
 
-/// Returns the size that a claim asks for.
+/// Returns the storage size that a claim requests.
 pub fn size_of(claim: &PersistentVolumeClaim) -> Milli {
     claim.spec.resources.requests.get("storage").and_then(quantity::parse).unwrap_or_default()
 }

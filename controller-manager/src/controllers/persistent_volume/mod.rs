@@ -1,7 +1,8 @@
-//! Binds claims to volumes, and reclaims volumes after their claims. A simulated `provisioner` makes the volumes.
+//! The PersistentVolume controller, which binds claims to volumes and reclaims volumes after their claims are deleted.
+//! A simulated `provisioner` creates the volumes.
 //!
-//! `cached` collects what `claims`, `volumes` and `provision` decide by. The scheduler finds volumes in the same way
-//! (`matching`) and takes the first step of their binding (`binding`).
+//! `cached` collects the state that `claims`, `volumes` and `provision` plan from. The scheduler also uses `matching`
+//! to find volumes, and `binding` to start a binding.
 
 pub mod binding;
 pub mod cached;
@@ -30,15 +31,12 @@ pub use provisioner::VolumeProvisioner;
 
 /// Binds claims and volumes.
 pub struct PersistentVolumeController {
-    /// The timing of the cluster.
     pub timing: Timing,
 }
 
-/// The observed state of a key. That of a volume has no namespace.
+/// The observed state of a key. The key of a volume has an empty namespace.
 pub enum Observed {
-    /// A claim.
     Claim(Box<claims::Observed>),
-    /// A volume.
     Volume(Box<volumes::Observed>),
 }
 
@@ -60,7 +58,7 @@ impl Controller for PersistentVolumeController {
 
     fn observe(&self, caches: &Caches, key: &Key, _: Option<&str>) -> Option<Observed> {
         if key.namespace.is_empty() {
-            // Kubernetes: every 15 s.
+            // Kubernetes resyncs every 15 seconds.
             let observed = cached::observe_volume(caches, &key.name, self.timing.seconds(15))?;
             return Some(Observed::Volume(Box::new(observed)));
         }

@@ -8,7 +8,7 @@ use squall_api::meta::controller_of;
 pub struct Used {
     /// The claim's name.
     pub name: String,
-    /// Whether it is made for the pod, and goes with it.
+    /// Whether the claim belongs to an ephemeral volume of the pod.
     pub is_ephemeral: bool,
 }
 
@@ -17,19 +17,19 @@ pub fn claims(pod: &Pod) -> impl Iterator<Item = Used> {
     pod.spec.volumes.iter().filter_map(move |volume| {
         let source = &volume.volume_source;
         let named = source.persistent_volume_claim.as_ref().map(|claim| claim.claim_name.clone());
-        // Kubernetes: the name follows from the names of the pod and of the volume.
+        // As in Kubernetes, the claim's name is derived from the pod and volume names.
         let ephemeral = || source.ephemeral.as_ref().map(|_| format!("{}-{}", pod.metadata.name, volume.name));
         let is_ephemeral = named.is_none();
         Some(Used { name: named.or_else(ephemeral)?, is_ephemeral })
     })
 }
 
-/// Whether a pod uses the claim of this name in its namespace.
+/// Returns whether a pod uses the claim with this name in its namespace.
 pub fn uses(pod: &Pod, claim: &str) -> bool {
     claims(pod).any(|used| used.name == claim)
 }
 
-/// Fails if a claim was not made for the pod: then it only has the name of the claim of an ephemeral volume.
+/// Checks that the pod owns the claim. Otherwise, the claim merely has the same name as the pod's ephemeral claim.
 pub fn check_owner(pod: &Pod, claim: &PersistentVolumeClaim) -> Result<(), String> {
     match controller_of(&claim.metadata) {
         Some(owner) if owner.uid == pod.metadata.uid => Ok(()),

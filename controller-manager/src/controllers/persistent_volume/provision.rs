@@ -1,4 +1,4 @@
-//! The simulated provisioner makes a volume for a claim at once, whatever provisioner the class names.
+//! The planner of the simulated provisioner. It creates a volume immediately, for any provisioner name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,7 +19,8 @@ use crate::runtime::{Action, Plan};
 
 const HOST: &str = "kubernetes.io/hostname";
 const ZONE: &str = "topology.kubernetes.io/zone";
-/// The provisioners whose volumes are reached from a part of the nodes only, and the label that those nodes share.
+/// The provisioners whose volumes are accessible only from some nodes, each with the topology label that those nodes
+/// share.
 const NEAR: [(&str, &str); 7] = [
     ("rancher.io/local-path", HOST),
     ("ebs.csi.aws.com", ZONE),
@@ -30,7 +31,7 @@ const NEAR: [(&str, &str); 7] = [
     ("kubernetes.io/azure-disk", ZONE),
 ];
 
-/// Makes a volume for a claim, if the binder has asked for one.
+/// Provisions a volume for a claim, if the binder has requested one.
 pub fn make(observed: &claims::Observed) -> Plan {
     let claim = &observed.claim;
     let asked = PROVISIONERS.iter().find_map(|annotation| claim.metadata.annotations.get(*annotation));
@@ -41,7 +42,8 @@ pub fn make(observed: &claims::Observed) -> Plan {
     };
     let object = ObjectId::of(claim);
     if class.is_delayed && observed.nodes.is_empty() {
-        // The scheduler selects another node, if it had selected one.
+        // The selected node, if any, no longer exists. Remove the annotation so that the scheduler selects another
+        // node.
         let mut changed = claim.clone();
         let Some(node) = changed.metadata.annotations.remove(SELECTED_NODE) else { return Plan::default() };
         let message = format!("failed to get target node: node {node:?} not found");
@@ -53,24 +55,25 @@ pub fn make(observed: &claims::Observed) -> Plan {
     Plan::of(vec![Action::WithEvent { action: Box::new(Action::Create(Box::new(volume))), done, failed: None }])
 }
 
-/// Deletes a volume that was made for a claim, once the binder has released it.
+/// Deletes a provisioned volume once the binder has released it.
 pub fn delete(volume: &Volume) -> Plan {
     let is_over = volume.phase == "Released" && volume.reclaim_policy == "Delete" && volume.is_made();
     let is_leaving = volume.meta().deletion_timestamp.is_some();
     Plan::of(if is_over && !is_leaving { vec![volume.deletion()] } else { Vec::new() })
 }
 
-/// Returns the name of the volume that is made for a claim.
+/// Returns the name of the volume provisioned for a claim.
 pub fn volume_name(claim: &PersistentVolumeClaim) -> String {
     format!("pvc-{}", claim.metadata.uid)
 }
 
-/// Returns the terms of which a node has to match one to reach the volume; none if every node does.
+/// Returns the node affinity terms of a new volume. An empty list means that all nodes can access it.
 fn near(claim: &PersistentVolumeClaim, class: &Class, nodes: &[Arc<Node>]) -> Vec<NodeSelectorTerm> {
     let label = NEAR.iter().find(|(name, _)| *name == class.provisioner).map(|(_, label)| *label);
     let allowed = nodes.iter().filter(|node| class.allows(node));
     let places: BTreeSet<&String> = allowed.filter_map(|node| node.metadata.labels.get(label?)).collect();
-    // Kubernetes: a volume that is made before its pod is in any place, which the claim decides.
+    // As in Kubernetes, a volume provisioned before its pod is scheduled gets an arbitrary topology, derived from the
+    // claim.
     let sum = claim.metadata.uid.bytes().map(usize::from).fold(0, usize::wrapping_add);
     let place = sum.checked_rem(places.len()).and_then(|nth| places.into_iter().nth(nth));
     let Some((label, place)) = label.zip(place) else { return class.topologies.clone() };
@@ -92,7 +95,7 @@ fn volume(claim: &PersistentVolumeClaim, class: &Class, near: Vec<NodeSelectorTe
         "volumeMode": mode_of(claim),
     });
     let fields = spec.as_object_mut()?;
-    // The name of a driver has no slash. Other provisioners keep data in a folder, and so does kind.
+    // A CSI driver name cannot contain a slash. Other provisioners use a host directory, as in a kind cluster.
     if names::dns1123_subdomain(&class.provisioner.to_lowercase()).is_empty() {
         fields.insert("csi".to_owned(), json!({"driver": class.provisioner, "volumeHandle": name}));
         fields.insert("mountOptions".to_owned(), class.mount_options.clone());

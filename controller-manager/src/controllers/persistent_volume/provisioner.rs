@@ -1,4 +1,5 @@
-//! The simulated provisioner. In Kubernetes, it comes with the storage; here, one serves every class.
+//! The simulated provisioner. Kubernetes runs one provisioner per storage system; Squall's single provisioner serves
+//! every StorageClass.
 
 use jiff::Timestamp;
 use squall_api::Kind;
@@ -7,14 +8,12 @@ use super::volume::Volume;
 use super::{cached, claims, provision};
 use crate::runtime::{Caches, Controller, Key, ObjectChange, Plan};
 
-/// Makes volumes for claims, and deletes them after their claims.
+/// Provisions volumes for claims, and deletes the volumes after they are released.
 pub struct VolumeProvisioner;
 
-/// The observed state of a key. That of a volume has no namespace.
+/// The observed state of a key. The key of a volume has an empty namespace.
 pub enum Observed {
-    /// A claim.
     Claim(Box<claims::Observed>),
-    /// A volume.
     Volume(Box<Volume>),
 }
 

@@ -37,7 +37,7 @@ fn the_volume_is_written_before_the_claim() {
             "c=Bound:v v=Bound:c"
         ]
     );
-    assert_eq!(events, ["FailedBinding"], "before the volume was seen to be available");
+    assert_eq!(events, ["FailedBinding"], "recorded before the volume became available");
 }
 
 #[test]
@@ -82,7 +82,7 @@ fn select(world: &mut World, node: &str) {
     annotations.insert(SELECTED_NODE.to_owned(), node.to_owned());
 }
 
-/// Kubernetes 100485: the scheduler had selected a node that was gone soon after, and no other node was ever tried.
+/// Kubernetes issue 100485: the selected node was deleted soon after scheduling, and no other node was ever tried.
 #[test]
 fn a_node_that_is_gone_is_no_longer_selected() {
     let mut world = world().claim("c", json!({"storageClassName": "standard"}));
@@ -134,7 +134,7 @@ fn a_claim_whose_volume_is_gone_is_lost() {
     assert_eq!((world.state().as_str(), world.events.last()), ("c=Lost:v", Some(&"ClaimLost")));
 }
 
-/// Kubernetes 20196: a new claim got the data of a deleted one that had its name.
+/// Kubernetes issue 20196: a new claim received the data of a deleted claim with the same name.
 #[test]
 fn a_claim_of_the_same_name_does_not_get_the_volume_of_the_earlier_one() {
     let mut world = world().claim("c", json!({})).volume("v", json!({}));

@@ -1,4 +1,4 @@
-//! A PersistentVolume, as decisions read it. It has no type: a change is merged into its JSON.
+//! A typed view of a PersistentVolume. The kind has no generated type, so changes are merged into its JSON.
 
 use std::collections::BTreeMap;
 
@@ -13,36 +13,35 @@ use squall_api::{Kind, Object, node_affinity};
 use super::words::{CLASS, PROVISIONED_BY};
 use crate::runtime::Action;
 
-/// A volume.
+/// The fields of a PersistentVolume that the controllers use.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Volume {
     object: Object,
-    /// Its size, as `storage`.
+    /// The capacity. The size has the key `storage`.
     pub capacity: BTreeMap<String, Quantity>,
-    /// The ways in which it can be used: `ReadWriteOnce`.
+    /// The access modes, such as `ReadWriteOnce`.
     pub access_modes: Vec<String>,
-    /// The claim that it is bound to. Without a uid, it is only kept for a claim of this name.
+    /// The `claimRef`. Without a UID, the volume is only pre-bound to a claim with this name.
     pub claim: Option<ObjectReference>,
-    /// The name of its class; empty without one.
+    /// The name of the StorageClass, or an empty string.
     pub class: String,
     /// `Filesystem` or `Block`.
     pub mode: String,
-    /// The name of its VolumeAttributesClass.
+    /// The name of the VolumeAttributesClass.
     pub attributes_class: Option<String>,
-    /// Its reclaim policy.
     pub reclaim_policy: String,
-    /// `Available`, `Bound`, `Released`.
+    /// The phase, such as `Available`, `Bound` or `Released`.
     pub phase: String,
     nodes: Option<NodeSelector>,
 }
 
 impl Volume {
-    /// Returns the kind of volumes.
+    /// Returns the PersistentVolume kind.
     pub fn kind() -> Option<Kind> {
         Kind::find("", "persistentvolumes")
     }
 
-    /// Reads a volume; `None` for an object of another form.
+    /// Converts an object, or returns `None` if it is not a schema-defined object.
     pub fn read(object: &Object) -> Option<Self> {
         let Object::Kept(kept) = object else { return None };
         let value = |path: &str| kept.at(path).cloned().unwrap_or_default();
@@ -67,40 +66,38 @@ impl Volume {
         &self.object
     }
 
-    /// Returns the metadata.
     pub fn meta(&self) -> &ObjectMeta {
         self.object.meta()
     }
 
-    /// Returns the name.
     pub fn name(&self) -> &str {
         &self.meta().name
     }
 
-    /// Returns the size.
+    /// Returns the storage capacity.
     pub fn size(&self) -> Milli {
         self.capacity.get("storage").and_then(quantity::parse).unwrap_or_default()
     }
 
-    /// Returns a text of the specification, such as `hostPath.path`.
+    /// Returns a string field of the spec, such as `hostPath.path`.
     pub fn text(&self, path: &str) -> Option<&str> {
         let Object::Kept(kept) = &self.object else { return None };
         kept.at(&format!("spec.{path}"))?.as_str()
     }
 
-    /// Whether pods on the node can use it.
+    /// Returns whether the volume's node affinity allows the node.
     pub fn is_reached_from(&self, node: &Node) -> bool {
         let matches =
             |nodes: &NodeSelector| nodes.node_selector_terms.iter().any(|term| node_affinity::matches(term, node));
         self.nodes.as_ref().is_none_or(matches)
     }
 
-    /// Whether a provisioner has made it.
+    /// Returns whether the volume was dynamically provisioned.
     pub fn is_made(&self) -> bool {
         self.meta().annotations.contains_key(PROVISIONED_BY)
     }
 
-    /// Returns its deletion.
+    /// Returns the action that deletes the volume.
     pub fn deletion(&self) -> Action {
         let meta = self.meta();
         Action::Delete {
@@ -115,12 +112,12 @@ impl Volume {
     /// Returns the object with a merge patch applied to it.
     pub fn patched(&self, patch: Value) -> Object {
         let mut json = self.object.to_json();
-        // Only patches of other types can fail, and the patches here have the form of the kind.
+        // A merge patch cannot fail, and the patches used here match the kind's schema.
         drop(Patch::Merge(patch).apply(&mut json, None));
         Object::from_json(self.object.kind(), json).unwrap_or_else(|_| self.object.clone())
     }
 
-    /// Returns the write of another phase; `None` if the volume is in it.
+    /// Returns the status update that sets the phase, or `None` if the volume is already in that phase.
     pub fn enter(&self, phase: &str, message: &str, now: Timestamp) -> Option<Action> {
         let message = if message.is_empty() { Value::Null } else { message.into() };
         let since = json!(Time::from_timestamp(now));

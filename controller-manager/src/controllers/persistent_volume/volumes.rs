@@ -1,4 +1,4 @@
-//! Decides about a volume (Kubernetes: `syncVolume`): notes whether it is free or bound, and reclaims it after its claim.
+//! Reconciles a volume (Kubernetes: `syncVolume`): updates its phase, and reclaims it after its claim is deleted.
 
 use std::time::Duration;
 
@@ -17,22 +17,22 @@ use crate::runtime::{Action, Plan};
 /// A volume and its claim.
 pub struct Observed {
     pub volume: Volume,
-    /// The claim of the name that the volume refers to.
+    /// The claim with the name in the volume's `claimRef`.
     pub claim: Option<PersistentVolumeClaim>,
-    /// Whether every claim is known that was there when the volume was written.
+    /// Whether the claim cache has caught up with the volume's resource version.
     pub is_complete: bool,
-    /// When to look again at a volume whose claim is not bound yet.
+    /// The requeue delay for a volume whose claim is not bound yet.
     pub resync: Duration,
 }
 
-/// Decides about a volume.
+/// Plans the next actions for a volume.
 pub fn plan(observed: &Observed, now: Timestamp) -> Plan {
     let volume = &observed.volume;
     let enter = |phase: &str| Plan::of(volume.enter(phase, "", now).into_iter().collect());
     let Some(reference) = volume.claim.as_ref().filter(|reference| !reference.uid.is_empty()) else {
         return enter("Available");
     };
-    // Another claim may have the name by now.
+    // The claim may have been recreated with the same name.
     let claim = observed.claim.as_ref().filter(|claim| claim.metadata.uid == reference.uid);
     let Some(claim) = claim else {
         if !observed.is_complete && !is_released(volume) {
@@ -42,7 +42,7 @@ pub fn plan(observed: &Observed, now: Timestamp) -> Plan {
     };
     match claim.spec.volume_name.as_str() {
         name if name == volume.name() => enter("Bound"),
-        // The claim is bound when it is its turn.
+        // The claim's own reconciliation completes the binding.
         "" => Plan { wake_after: Some(observed.resync), ..Plan::of(mismatch(volume, claim)) },
         _ if volume.is_made() && volume.reclaim_policy == "Delete" => reclaim(volume, now),
         _ => Plan::of(vec![unbind(volume)]),
@@ -53,7 +53,7 @@ fn is_released(volume: &Volume) -> bool {
     ["Released", "Failed"].contains(&volume.phase.as_str())
 }
 
-/// Says why a volume and a claim that are meant for each other cannot be bound.
+/// Returns warning events if the volume and its claim have incompatible volume modes.
 fn mismatch(volume: &Volume, claim: &PersistentVolumeClaim) -> Vec<Action> {
     const WHY: &str = "due to incompatible volumeMode.";
     if volume.mode == mode_of(claim) {
@@ -68,7 +68,7 @@ fn mismatch(volume: &Volume, claim: &PersistentVolumeClaim) -> Vec<Action> {
     ]
 }
 
-/// Undoes a binding. A volume that a user has kept for the claim stays so.
+/// Undoes a binding. A volume that a user pre-bound to the claim stays pre-bound.
 fn unbind(volume: &Volume) -> Action {
     let patch = if volume.meta().annotations.contains_key(BOUND_BY_CONTROLLER) {
         json!({"metadata": {"annotations": {BOUND_BY_CONTROLLER: null}}, "spec": {"claimRef": null}})
@@ -78,14 +78,14 @@ fn unbind(volume: &Volume) -> Action {
     Action::Update(Box::new(volume.patched(patch)))
 }
 
-/// Does what the reclaim policy says about a volume whose claim is gone.
+/// Applies the reclaim policy to a volume whose claim is deleted.
 fn reclaim(volume: &Volume, now: Timestamp) -> Plan {
     let released = if is_released(volume) { None } else { volume.enter("Released", "", now) };
     let object = || ObjectId::of_object(volume.object());
     let is_leaving = volume.meta().deletion_timestamp.is_some();
     let then: Vec<Action> = match (volume.reclaim_policy.as_str(), is_deletable(volume)) {
         ("Delete", Ok(true)) if !is_leaving => vec![volume.deletion()],
-        // The volume has to be written again, which the next version is for.
+        // Further writes need the new resource version, so they wait for the next reconciliation.
         _ if released.is_some() => Vec::new(),
         ("Delete", Err(why)) => {
             let failed = volume.enter("Failed", &why, now);
@@ -99,8 +99,8 @@ fn reclaim(volume: &Volume, now: Timestamp) -> Plan {
     Plan::of(released.into_iter().chain(then).collect())
 }
 
-/// Whether the data of a volume can be deleted here. Its provisioner deletes what it has made. The error is that of
-/// Kubernetes' own plugins, which delete little.
+/// Returns whether this controller can delete the volume, or `false` if its provisioner must. Errors match those of
+/// Kubernetes' in-tree plugins, which can delete only a few kinds of volume.
 fn is_deletable(volume: &Volume) -> Result<bool, String> {
     match volume.text("hostPath.path") {
         _ if volume.is_made() || volume.text("csi.driver").is_some() => Ok(false),

@@ -1,31 +1,32 @@
-//! The words of the binder, the scheduler and the provisioner: annotations for each other, and events for users.
+//! The annotations through which the binder, the scheduler and the provisioner communicate, and constructors for their
+//! events.
 
 use squall_api::happening::{EventType, Happening, ObjectId};
 
 use crate::runtime::Action;
 
-/// The binding of a claim was complete once.
+/// Marks a claim whose binding has completed at least once.
 pub const BIND_COMPLETED: &str = "pv.kubernetes.io/bind-completed";
-/// The controller has bound the object, and not a user.
+/// Marks an object that was bound by the controller rather than by a user.
 pub const BOUND_BY_CONTROLLER: &str = "pv.kubernetes.io/bound-by-controller";
-/// The provisioner that made a volume.
+/// Names the provisioner that created a volume.
 pub const PROVISIONED_BY: &str = "pv.kubernetes.io/provisioned-by";
-/// The node of the first pod that uses a claim.
+/// Names the node selected for the first pod that uses a claim.
 pub const SELECTED_NODE: &str = "volume.kubernetes.io/selected-node";
-/// The provisioner that is to make a volume for a claim. Some provisioners look for the older name.
+/// Names the provisioner that must create a claim's volume. Some provisioners still read the beta annotation.
 pub const PROVISIONERS: [&str; 2] =
     ["volume.beta.kubernetes.io/storage-provisioner", "volume.kubernetes.io/storage-provisioner"];
-/// The older way to name the class of a claim or a volume. It comes first.
+/// The legacy way to set the StorageClass of a claim or volume. It takes precedence over the spec.
 pub const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
-/// The value of an annotation that only has to be there.
+/// The value of a marker annotation.
 pub const YES: &str = "yes";
 
-/// Says that something is as it should be.
+/// Builds a `Normal` event.
 pub fn normal(object: ObjectId, reason: &'static str, message: impl Into<String>) -> Happening {
     Happening { object, event_type: EventType::Normal, reason, message: message.into() }
 }
 
-/// Records a problem.
+/// Returns the action that records a `Warning` event.
 pub fn warn(object: ObjectId, reason: &'static str, message: impl Into<String>) -> Action {
     Action::Record(Happening { event_type: EventType::Warning, ..normal(object, reason, message) })
 }

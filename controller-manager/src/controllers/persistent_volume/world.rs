@@ -1,4 +1,4 @@
-//! For tests: claims and volumes in a store, and a binder that can be stopped after any write.
+//! Test simulation of a store of claims and volumes, with a binder that can be stopped after any write.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -15,25 +15,25 @@ use super::words::{BIND_COMPLETED, SELECTED_NODE};
 use super::{claims, provision, volumes};
 use crate::runtime::Action;
 
-/// How the store answers a write.
+/// The result of performing an action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Answer {
-    /// The write is done.
+    /// The write succeeded.
     Done,
-    /// It was no write, but an event.
+    /// The action recorded an event and wrote nothing.
     Told,
     /// The object has changed since it was read.
     Conflict,
 }
 
-/// The object to look at next: a claim or a volume, by its name.
+/// The claim or volume to reconcile, by name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Turn {
     Claim(String),
     Volume(String),
 }
 
-/// The store.
+/// The simulated store.
 #[derive(Clone)]
 pub struct World {
     pub claims: BTreeMap<String, PersistentVolumeClaim>,
@@ -42,7 +42,7 @@ pub struct World {
     pub nodes: Vec<Arc<Node>>,
     /// The state after each write.
     pub trace: Vec<String>,
-    /// The reasons of the events.
+    /// The reasons of the recorded events.
     pub events: Vec<&'static str>,
     version: u64,
 }
@@ -58,7 +58,7 @@ impl World {
         self.version.to_string()
     }
 
-    /// Adds a claim for 1 GiB. Its uid is its name.
+    /// Adds a claim for 1 GiB, with its name as its UID.
     pub fn claim(mut self, name: &str, spec: Value) -> Self {
         let mut json = json!({"accessModes": ["ReadWriteOnce"], "resources": {"requests": {"storage": "1Gi"}}});
         json.as_object_mut().unwrap().extend(spec.as_object().unwrap().clone());
@@ -88,7 +88,7 @@ impl World {
         claims.chain(self.volumes.keys().cloned().map(Turn::Volume)).collect()
     }
 
-    /// Returns what the binder and the provisioner plan in a turn.
+    /// Returns the actions that the binder and the provisioner plan for `target`.
     pub fn plan(&self, turn: &Turn) -> Vec<Action> {
         let now = Timestamp::from_second(1).unwrap();
         match turn {
@@ -121,7 +121,7 @@ impl World {
         }
     }
 
-    /// Lets the binder work until nothing is left to do, or until it is stopped after so many writes.
+    /// Runs the binder until it has nothing to do or has made `max_writes` writes.
     pub fn run(&mut self, most: usize) {
         let mut writes = 0;
         loop {
@@ -141,7 +141,7 @@ impl World {
             if writes == before {
                 return;
             }
-            assert!(writes < 50, "does not settle: {:?}", self.trace);
+            assert!(writes < 50, "the binder did not settle: {:?}", self.trace);
         }
     }
 
@@ -180,16 +180,16 @@ impl World {
         answer
     }
 
-    /// No volume may ever be that of two claims.
+    /// Checks that no volume is bound to two claims.
     fn check(&self) {
         let bound = self.claims.values().filter(|claim| claim.metadata.annotations.contains_key(BIND_COMPLETED));
         let mut volumes = BTreeSet::new();
         for claim in bound {
-            assert!(volumes.insert(&claim.spec.volume_name), "two claims have one volume: {:?}", self.trace);
+            assert!(volumes.insert(&claim.spec.volume_name), "two claims are bound to the same volume: {:?}", self.trace);
         }
     }
 
-    /// Stores a part of an object, if the object has not changed since it was read.
+    /// Stores the spec or the status of an object, unless the object has changed since it was read.
     fn store(&mut self, mut new: Object, part: &str) -> Answer {
         let name = new.meta().name.clone();
         let old: Object = match self.claims.get(&name) {
@@ -211,7 +211,7 @@ impl World {
         Answer::Done
     }
 
-    /// Returns the phase of each object, and what it is bound to: `c=Bound:v v=Bound:c`.
+    /// Formats each object's phase and binding, for example `c=Bound:v v=Bound:c`.
     pub fn state(&self) -> String {
         let bound = |name: &str| if name.is_empty() { String::new() } else { format!(":{name}") };
         let claims = self

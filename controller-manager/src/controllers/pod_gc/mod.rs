@@ -1,5 +1,5 @@
-//! Deletes pods that no kubelet will delete: pods of nodes that are gone or out of service, pods that were deleted before
-//! they were scheduled, and the oldest finished pods when there are too many.
+//! The pod garbage collector, which deletes pods that no kubelet will delete: pods on deleted or out-of-service nodes,
+//! terminating pods that were never scheduled, and the oldest terminated pods beyond a threshold.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -13,42 +13,43 @@ use squall_process::Timing;
 
 use crate::runtime::{Action, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Maximum number of finished pods (Kubernetes: `--terminated-pod-gc-threshold`).
+/// Maximum number of terminated pods (Kubernetes: `--terminated-pod-gc-threshold`).
 const MOST_ENDED: usize = 12_500;
 const OUT_OF_SERVICE: &str = "node.kubernetes.io/out-of-service";
 
-/// Deletes orphaned, unscheduled and surplus finished pods.
+/// Deletes orphaned, unscheduled and surplus terminated pods.
 pub struct PodGarbageCollector {
     timing: Timing,
-    /// Nodes that pods are bound to but that do not exist, and when each was first missed.
+    /// When each missing node was first noticed. A node is missing if a pod is bound to it but it does not exist.
     missing: Mutex<HashMap<String, Instant>>,
 }
 
 /// Pods that may have to be deleted.
 pub struct Observed {
-    /// Pods that nobody else will delete.
+    /// Pods that no kubelet will delete.
     lost: Vec<(Arc<Pod>, Loss)>,
     ended: Vec<Arc<Pod>>,
 }
 
-/// Why nobody else will delete a pod.
+/// The reason why no kubelet will delete a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Loss {
-    /// Its node no longer exists.
+    /// The pod's node no longer exists.
     NodeGone,
-    /// It is being deleted, and its node is down and, as somebody says by a taint, will not come back.
+    /// The pod is terminating, and its node is not ready and has the out-of-service taint.
     OutOfService,
-    /// It was deleted before it had a node.
+    /// The pod was deleted before it was scheduled.
     Unscheduled,
 }
 
 impl PodGarbageCollector {
-    /// Creates a collector that has missed no node yet.
+    /// Creates a collector that has not noticed any missing node.
     pub fn new(timing: Timing) -> Self {
         Self { timing, missing: Mutex::default() }
     }
 
-    /// Whether a node has been missing for long enough: the cache of nodes may lag behind that of pods.
+    /// Returns whether a node has been missing for long enough to count as deleted. The node cache may lag behind the
+    /// pod cache.
     fn is_gone(&self, node: &str) -> bool {
         let mut missing = self.missing.lock();
         missing.entry(node.to_owned()).or_insert_with(Instant::now).elapsed() >= self.timing.seconds(40)
@@ -86,12 +87,12 @@ impl Controller for PodGarbageCollector {
     }
 
     fn plan(&self, observed: Observed, now: Timestamp) -> Plan {
-        // Kubernetes: every 20 s.
+        // Kubernetes also runs every 20 seconds.
         Plan { wake_after: Some(self.timing.seconds(20).max(Duration::from_secs(1))), ..Plan::of(plan(observed, now)) }
     }
 }
 
-/// Returns why nobody else will delete the pod, if that is so. `node` is its node, if that exists.
+/// Returns why no kubelet will delete the pod, or `None` if a kubelet will. `node` is the pod's node, if it exists.
 fn loss(pod: &Pod, node: Option<&Node>) -> Option<Loss> {
     let is_going = pod.metadata.deletion_timestamp.is_some();
     match node {
@@ -108,7 +109,7 @@ fn is_out_of_service(node: &Node) -> bool {
 
 fn plan(observed: Observed, now: Timestamp) -> Vec<Action> {
     let Observed { lost, mut ended } = observed;
-    // Kubernetes: evicted pods go before those that controllers still count.
+    // As in Kubernetes, delete evicted pods before pods that controllers may still count.
     let is_evicted = |pod: &Pod| pod.status.phase == "Failed" && pod.status.reason == "Evicted";
     ended.sort_by_key(|pod| (!is_evicted(pod), pod.metadata.creation_timestamp.seconds, pod.metadata.name.clone()));
     let surplus = ended.len().saturating_sub(MOST_ENDED);
@@ -117,7 +118,8 @@ fn plan(observed: Observed, now: Timestamp) -> Vec<Action> {
     if actions.is_empty() { Vec::new() } else { vec![Action::AtOnce(actions)] }
 }
 
-/// Deletes a pod. One that has not ended fails first: no kubelet will report its end to those who wait for it.
+/// Force-deletes a pod. A non-terminal pod is first marked `Failed`, because no kubelet will report its result to the
+/// controllers that wait for it.
 fn delete(pod: &Pod, loss: Option<Loss>, now: Timestamp) -> Action {
     let deletion = Action::DeleteNow {
         namespace: pod.metadata.namespace.clone(),

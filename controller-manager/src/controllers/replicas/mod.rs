@@ -1,4 +1,5 @@
-//! Keeps the requested number of pods for ReplicaSets and ReplicationControllers, with one algorithm for both kinds.
+//! The ReplicaSet and ReplicationController controllers, which share one algorithm to maintain the desired number of
+//! pods.
 
 mod plan;
 mod ranking;
@@ -32,20 +33,20 @@ pub struct ReplicationControllerController {
 }
 
 impl ReplicaSetController {
-    /// Creates a controller that has seen no pod yet.
+    /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
         Self { timing, seen: Seen::default() }
     }
 }
 
 impl ReplicationControllerController {
-    /// Creates a controller that has seen no pod yet.
+    /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
         Self { timing, seen: Seen::default() }
     }
 }
 
-/// An owner of either kind, as the algorithm sees it.
+/// A common view of a ReplicaSet or a ReplicationController.
 #[derive(Clone)]
 pub struct Owner {
     pub meta: ObjectMeta,
@@ -81,19 +82,20 @@ pub struct Failure {
 /// The observed state of an owner.
 pub struct Observed {
     pub owner: Owner,
-    /// Its own pods, and those without a controller in its namespace.
+    /// The owner's pods, and the orphaned pods in its namespace.
     pub pods: Vec<Arc<Pod>>,
-    /// By uid: how long each pod that we saw become ready has been ready, by our own clock.
+    /// How long each pod has been ready on the controller's clock, by UID. Only includes pods that were observed
+    /// becoming ready.
     pub ready_for: HashMap<String, Duration>,
     /// Number of active pods on each node, over all ReplicaSets with the same controller.
     pub related_on_node: HashMap<String, usize>,
-    /// The error of the last attempt, if it failed.
+    /// The error of the previous reconciliation, if it failed.
     pub failure: Option<String>,
     /// Returns a copy of the object with this status.
     pub with_status: Box<dyn Fn(Counts, Option<Failure>) -> Object + Send>,
 }
 
-/// A kind that the algorithm handles.
+/// Implemented by ReplicaSet and ReplicationController.
 trait Replicated: Resource {
     fn owner(&self) -> Option<Owner>;
     fn with_status(&self, counts: Counts, failure: Option<Failure>) -> Self;

@@ -19,7 +19,7 @@ use crate::runtime::{Action, Plan};
 /// Maximum number of pods to create or delete at once, as in Kubernetes.
 const BURST: usize = 500;
 
-/// Rest after a reconciliation, for each hundred pods of the owner.
+/// Delay after a reconciliation, per 100 pods of the owner.
 const REST: Duration = Duration::from_millis(2);
 
 /// Decides what to do for an owner.
@@ -51,7 +51,7 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
             actions.push(delete(observed, active, wanted, now));
         }
     }
-    // Among a thousand pods some are always changing, and each reconciliation counts them all.
+    // Each reconciliation counts all pods, and in a large set some pod is always changing, so limit the rate.
     let rest = REST.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
     Plan { actions, wake_after, rest }
 }
@@ -94,7 +94,7 @@ fn delete(observed: &Observed, mut active: Vec<&Pod>, wanted: usize, now: Timest
     Action::AtOnce(deletions.collect())
 }
 
-/// Returns the counts, and how long until the next pod becomes available without any change.
+/// Returns the status counts, and the time until the next ready pod becomes available.
 fn count(
     observed: &Observed,
     mine: &[&Pod],
@@ -122,7 +122,8 @@ fn count(
     (counts, waits.into_iter().flatten().filter(|wait| !wait.is_zero()).min())
 }
 
-/// Returns the failure for the status. As in Kubernetes, the first failure stays until there is a success.
+/// Returns the `ReplicaFailure` for the status. As in Kubernetes, the first failure is kept until a reconciliation
+/// succeeds.
 fn failure(observed: &Observed, active: usize, wanted: usize, now: Timestamp) -> Option<Failure> {
     let message = observed.failure.clone()?;
     if active == wanted {

@@ -46,7 +46,7 @@ fn ready_since(pod: &Pod) -> Time {
     pod_condition(pod, "Ready").map(|condition| condition.last_transition_time).unwrap_or_default()
 }
 
-/// Orders the younger first. Only the order of magnitude of the age counts; within one, the uid decides.
+/// Orders the younger pod first. Ages are compared on a logarithmic scale, and ties are broken by UID.
 fn by_age(one: &Pod, other: &Pod, since: fn(&Pod) -> Time, now: Timestamp) -> Ordering {
     let bucket = |pod: &Pod| {
         let age = now.as_nanosecond().saturating_sub(since(pod).timestamp().as_nanosecond());

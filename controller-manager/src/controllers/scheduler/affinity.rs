@@ -1,4 +1,5 @@
-//! Which nodes a pod requires or prefers, by their labels and by the pods on them.
+//! Node affinity and inter-pod affinity: which nodes a pod requires or prefers, based on node labels and on the pods
+//! already there.
 
 use std::sync::Arc;
 
@@ -9,7 +10,7 @@ use squall_api::node_affinity;
 
 use super::room::Room;
 
-/// Whether the node meets the pod's requirements (Kubernetes: the node selector and one of the affinity terms).
+/// Returns whether the node matches the pod's node selector and required node affinity.
 pub fn node_is_required(pod: &Pod, node: &Node) -> bool {
     node_affinity::allows(&pod.spec, node)
 }
@@ -21,7 +22,7 @@ pub fn node_preference(pod: &Pod, node: &Node) -> i64 {
     terms.filter(|term| node_affinity::matches(&term.preference, node)).map(|term| i64::from(term.weight)).sum()
 }
 
-/// Returns why existing pods keep this pod off the node, in Kubernetes' words.
+/// Returns why inter-pod affinity excludes the node, in Kubernetes' wording, or `None` if it does not.
 pub fn pod_obstacle(
     pod: &Pod,
     room: &Room<'_>,
@@ -44,7 +45,8 @@ pub fn pod_obstacle(
     objections.iter().any(objects).then_some("node(s) didn't satisfy existing pods anti-affinity rules")
 }
 
-/// Whether the pods that a new one requires are near. Only those count that all of its terms match.
+/// Returns whether the node satisfies the pod's required pod affinity. An existing pod counts only if it matches all
+/// terms.
 fn is_among_friends(pod: &Pod, terms: &[&PodAffinityTerm], room: &Room<'_>, rooms: &[Room<'_>]) -> bool {
     let is_friend = |there: &Pod| terms.iter().all(|term| matches(term, pod, there));
     let has_friend = |room: &Room<'_>| room.pods.iter().any(|there| is_friend(there));
@@ -52,13 +54,13 @@ fn is_among_friends(pod: &Pod, terms: &[&PodAffinityTerm], room: &Room<'_>, room
     if !terms.iter().all(|term| has_place(room, term)) {
         return false;
     }
-    // Kubernetes: the first pod of a group with affinity to itself may go anywhere.
+    // As in Kubernetes, the first pod of a group with affinity to itself can be scheduled anywhere.
     let counts = |room: &Room<'_>| terms.iter().any(|term| has_place(room, term)) && has_friend(room);
     terms.iter().all(|term| in_domain(term, room, rooms).any(has_friend))
         || (is_friend(pod) && !rooms.iter().any(counts))
 }
 
-/// Returns the anti-affinity terms of existing pods that concern a new one, each with the node of its pod.
+/// Returns the anti-affinity terms of existing pods that match the new pod, each with the existing pod's node.
 pub fn objections<'r, 'a>(pod: &Pod, rooms: &'r [Room<'a>]) -> Vec<(&'r Room<'a>, &'a PodAffinityTerm)> {
     let mut objections = Vec::new();
     for room in rooms {
@@ -71,7 +73,7 @@ pub fn objections<'r, 'a>(pod: &Pod, rooms: &'r [Room<'a>]) -> Vec<(&'r Room<'a>
     objections
 }
 
-/// Sums the weights of the pod's preferred terms over the existing pods that match; anti-affinity counts negative.
+/// Sums the weights of the pod's preferred terms over the matching existing pods. Anti-affinity weights are negative.
 pub fn pod_preference(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> i64 {
     let Some(affinity) = &pod.spec.affinity else { return 0 };
     let wanted = affinity.pod_affinity.iter().flat_map(|a| &a.preferred_during_scheduling_ignored_during_execution);
@@ -104,9 +106,9 @@ fn has_match(term: &PodAffinityTerm, of: &Pod, room: &Room<'_>) -> bool {
     room.pods.iter().any(|there| matches(term, of, there))
 }
 
-/// Whether the pod `there` matches an affinity term of the pod `of`. A term without namespaces applies to the pod's
-/// own namespace; one with an empty namespace selector, to all. Those that another selector means are in its list
-/// ([`name_namespaces`]).
+/// Returns whether `candidate` matches an affinity term of the pod `owner`. A term without namespaces applies to the
+/// owner's namespace, and an empty namespace selector applies to all namespaces. Other namespace selectors must already
+/// be resolved by [`resolve_namespaces`].
 fn matches(term: &PodAffinityTerm, of: &Pod, there: &Pod) -> bool {
     let everywhere = term.namespace_selector.as_ref().is_some_and(is_empty);
     let own = term.namespaces.is_empty() && term.namespace_selector.is_none();
@@ -122,7 +124,8 @@ fn is_empty(selector: &LabelSelector) -> bool {
     selector.match_labels.is_empty() && selector.match_expressions.is_empty()
 }
 
-/// Adds the namespaces that a pod's terms select by their labels to the lists of these terms. Few pods have such terms.
+/// Resolves the namespace selectors in a pod's affinity terms by adding the matching namespaces to each term's list.
+/// Few pods have such selectors.
 pub fn name_namespaces(pod: &mut Arc<Pod>, namespaces: &[Arc<Namespace>]) {
     let selects = |term: &PodAffinityTerm| term.namespace_selector.as_ref().is_some_and(|selector| !is_empty(selector));
     if !pod.spec.affinity.as_deref().is_some_and(|affinity| terms(affinity).any(selects)) {
@@ -136,7 +139,7 @@ pub fn name_namespaces(pod: &mut Arc<Pod>, namespaces: &[Arc<Namespace>]) {
     }
 }
 
-/// Returns the terms about other pods.
+/// Returns all pod affinity and anti-affinity terms.
 fn terms(affinity: &Affinity) -> impl Iterator<Item = &PodAffinityTerm> {
     let near = affinity.pod_affinity.iter().flat_map(|near| {
         let preferred = near.preferred_during_scheduling_ignored_during_execution.iter();

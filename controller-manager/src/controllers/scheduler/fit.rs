@@ -1,4 +1,4 @@
-//! Decides whether a pod fits on a node, and which of the fitting nodes is best.
+//! Filters the nodes that can run a pod, and scores them to choose the best node.
 
 use squall_api::core::v1::{Node, Pod, PodAffinityTerm, Taint, Toleration};
 use squall_api::counts::tally;
@@ -10,7 +10,8 @@ use super::room::Room;
 use super::storage::Storage;
 use super::{affinity, spread};
 
-/// Returns how many fitting nodes are enough to choose from. Kubernetes: all of 100, and a smaller part the more there are.
+/// Returns how many feasible nodes to find before scoring. As in Kubernetes, this is at least 100, and a decreasing
+/// percentage as the cluster grows.
 pub fn enough(nodes: usize) -> usize {
     let percentage = 50_usize.saturating_sub(nodes / 125).max(5);
     (nodes.saturating_mul(percentage) / 100).max(100)
@@ -18,13 +19,13 @@ pub fn enough(nodes: usize) -> usize {
 
 /// Why a pod fits on no node.
 pub struct Unfit {
-    /// For people, in Kubernetes' words.
+    /// The message for the user, in Kubernetes' wording.
     pub message: String,
-    /// The nodes where it may fit once other pods have ended.
+    /// The indexes of the nodes where preemption might help.
     pub contended: Vec<usize>,
 }
 
-/// Says why no node can take a pod.
+/// Formats the message that explains why no node can run a pod.
 pub fn unavailable(nodes: usize, reasons: &str) -> String {
     if nodes == 0 {
         return "no nodes available to schedule pods".to_owned();
@@ -32,8 +33,8 @@ pub fn unavailable(nodes: usize, reasons: &str) -> String {
     format!("0/{nodes} nodes are available: {reasons}.")
 }
 
-/// Returns the index of the best node, or the reason why no node fits. In a large cluster, the best of the first nodes that
-/// fit is good enough; `turn` says where to begin, so that each has its turn.
+/// Returns the index of the best node, or the reason why no node fits. In a large cluster, only the first feasible
+/// nodes are scored. The search starts at `offset`, so that every node is considered over time.
 pub fn choose(rooms: &[Room<'_>], needs: &Needs<'_>, storage: &Storage, turn: usize) -> Result<usize, Unfit> {
     let (mut reasons, mut fitting, mut contended) = (Vec::new(), Vec::new(), Vec::new());
     let filter = Filter::of(rooms, needs, storage);
@@ -65,8 +66,8 @@ pub fn choose(rooms: &[Room<'_>], needs: &Needs<'_>, storage: &Storage, turn: us
     Err(Unfit { message: unavailable(rooms.len(), &texts.join(", ")), contended })
 }
 
-/// Returns the best of the nodes that a pod names, as those of DaemonSets do: the others, of which there may be thousands, are
-/// left alone. If it fits on none, all of them have to say why.
+/// Returns the best of the nodes that a pod selects by name, as DaemonSet pods do, without visiting the other nodes. If
+/// the pod fits on none of them, the caller searches all nodes to collect their reasons.
 fn best_named(rooms: &[Room<'_>], needs: &Needs<'_>, filter: &Filter<'_, '_>) -> Option<usize> {
     let names = node_affinity::named(&needs.pod.spec)?;
     let named = rooms.iter().enumerate().filter(|(_, room)| names.contains(&room.name()));
@@ -74,21 +75,21 @@ fn best_named(rooms: &[Room<'_>], needs: &Needs<'_>, filter: &Filter<'_, '_>) ->
     best(&fitting.map(|(place, _)| place).collect::<Vec<usize>>(), rooms, needs)
 }
 
-/// Decides which nodes can take a pod. What is the same for all nodes is found once.
+/// Decides which nodes can run a pod. State that is the same for all nodes is computed once.
 pub struct Filter<'r, 'a> {
     rooms: &'r [Room<'a>],
     needs: &'r Needs<'a>,
     storage: &'r Storage,
-    /// The objections of the pods on the node against the pod.
+    /// The anti-affinity terms of existing pods that match this pod.
     objections: Vec<(&'r Room<'a>, &'a PodAffinityTerm)>,
-    /// Whether another pod uses a claim that is for one pod alone.
+    /// Whether another pod uses one of this pod's `ReadWriteOncePod` claims.
     is_claim_in_use: bool,
 }
 
-/// The obstacles that keep a pod off a node.
+/// The reasons why a node cannot run a pod.
 pub struct Obstacle {
     reasons: Vec<String>,
-    /// Whether it may help that other pods end (Kubernetes: `Unschedulable`, and not `UnschedulableAndUnresolvable`).
+    /// Whether preemption might help (Kubernetes: `Unschedulable` rather than `UnschedulableAndUnresolvable`).
     may_pass: bool,
 }
 
@@ -102,21 +103,21 @@ impl Obstacle {
     }
 }
 
-/// The reasons about other pods that their end does not change.
+/// Reasons that involve other pods but that preemption cannot resolve.
 const LASTING: [&str; 2] = [
     "node(s) didn't match pod affinity rules",
     "node(s) didn't match pod topology spread constraints (missing required label)",
 ];
 
 impl<'r, 'a> Filter<'r, 'a> {
-    /// Creates the filter of a pod.
+    /// Creates the filter for a pod.
     pub fn of(rooms: &'r [Room<'a>], needs: &'r Needs<'a>, storage: &'r Storage) -> Self {
         let objections = if needs.is_welcome { Vec::new() } else { affinity::objections(needs.pod, rooms) };
         Self { rooms, needs, storage, objections, is_claim_in_use: needs.claims.are_in_use(rooms) }
     }
 
-    /// Returns why the pod cannot go to a node; `None` if it can. Filters run in Kubernetes' order, and the first that
-    /// rejects the node gives the reasons.
+    /// Returns why the pod cannot run on a node, or `None` if it can. Filters run in Kubernetes' order, and the first
+    /// filter that rejects the node provides the reasons.
     pub fn obstacle(&self, room: &Room<'_>) -> Option<Obstacle> {
         let (pod, spec) = (self.needs.pod, &room.node.spec);
         if spec.unschedulable && !tolerates(&pod.spec.tolerations, &unschedulable()) {
@@ -150,7 +151,7 @@ impl<'r, 'a> Filter<'r, 'a> {
     }
 }
 
-/// Whether a taint of the node keeps the pod off.
+/// Returns whether the node has a `NoSchedule` or `NoExecute` taint that the pod does not tolerate.
 pub fn repels(node: &Node, pod: &Pod) -> bool {
     let mut hard = node.spec.taints.iter().filter(|taint| matches!(taint.effect.as_str(), "NoSchedule" | "NoExecute"));
     hard.any(|taint| !tolerates(&pod.spec.tolerations, taint))
@@ -160,12 +161,12 @@ fn unschedulable() -> Taint {
     Taint { key: "node.kubernetes.io/unschedulable".to_owned(), effect: "NoSchedule".to_owned(), ..Taint::default() }
 }
 
-/// Whether one of the tolerations covers the taint.
+/// Returns whether one of the tolerations matches the taint.
 fn tolerates(tolerations: &[Toleration], taint: &Taint) -> bool {
     tolerations.iter().any(|toleration| covers(toleration, taint))
 }
 
-/// Returns the node with the highest weighted sum of scores. Each score is 0 to 100 among the fitting nodes.
+/// Returns the node with the highest weighted sum of scores. Each score ranges from 0 to 100.
 fn best(fitting: &[usize], rooms: &[Room<'_>], needs: &Needs<'_>) -> Option<usize> {
     let pod = needs.pod;
     let each =
@@ -185,16 +186,16 @@ fn best(fitting: &[usize], rooms: &[Room<'_>], needs: &Needs<'_>) -> Option<usiz
     ];
     let total = |nth: usize| scores.iter().map(|(weight, each)| weight * each[nth]).sum::<f64>();
     let ranked = fitting.iter().enumerate().map(|(nth, place)| (total(nth), rooms[*place].pods.len(), *place));
-    // Among equals, the node with the fewest pods wins, then the first by name.
+    // On a tie, prefer the node with the fewest pods, then the first by name.
     ranked.max_by(|a, b| a.0.total_cmp(&b.0).then(b.1.cmp(&a.1)).then(b.2.cmp(&a.2))).map(|(_, _, place)| place)
 }
 
-/// Kubernetes: LeastAllocated, the mean of the free shares of cpu and memory.
+/// Kubernetes' `LeastAllocated` score: the mean of the free CPU and memory fractions.
 fn free([cpu, memory]: [i128; 2]) -> f64 {
     2_000_i128.saturating_sub(cpu).saturating_sub(memory) as f64 / 20.0
 }
 
-/// Kubernetes: BalancedAllocation, the full score where cpu and memory are used equally.
+/// Kubernetes' `BalancedAllocation` score, which is highest when CPU and memory are used equally.
 fn balance([cpu, memory]: [i128; 2]) -> f64 {
     100.0 - cpu.abs_diff(memory) as f64 / 20.0
 }
@@ -223,7 +224,7 @@ mod tests {
 
     #[test]
     fn large_clusters_are_searched_in_part() {
-        // The numbers of Kubernetes' `numFeasibleNodesToFind`.
+        // The expected values come from Kubernetes' `numFeasibleNodesToFind`.
         for (nodes, wanted) in [(3, 100), (100, 100), (1_000, 420), (5_000, 500), (6_000, 300)] {
             assert_eq!(enough(nodes), wanted, "{nodes}");
         }

@@ -1,8 +1,8 @@
-//! The scheduler: binds each pod without a node to the best node that can take it.
+//! The scheduler, which binds each unscheduled pod to the best node that can run it.
 //!
-//! `room` is a node with the pods on it, and `needs` is what a pod asks of it. `fit` chooses the node, by `affinity` (a pod's
-//! requirements on nodes and other pods), `spread` (the even distribution of pods) and `storage` (its volumes). A pod that
-//! fits nowhere may end others (`preemption`).
+//! `node_info` tracks a node and its pods, and `pod_info` holds a pod's requirements. `fit` chooses the node, using
+//! `affinity` (node and inter-pod affinity), `spread` (topology spread constraints) and `storage` (volumes). A pod that
+//! fits on no node may evict lower-priority pods (`preemption`).
 
 mod affinity;
 mod fit;
@@ -32,22 +32,23 @@ use room::Room;
 use round::Round;
 use storage::Storage;
 
-/// Least maximum of pods bound in one round. Each takes the placement of the earlier ones into account.
+/// The minimum batch size, which limits how many pods one round binds. Each placement accounts for the previous
+/// placements in the round.
 const BATCH: usize = 256;
-/// The more pods are placed, the more are bound in one round: one for so many. All placed ones are counted each time.
+/// The batch size grows by one for this many scheduled pods, to amortize the cost of counting all scheduled pods in
+/// each round.
 const PLACED_FOR_ONE: usize = 16;
-/// Least time between two rounds, for each placed pod: all of them are counted each time, so that ten thousand pods are worth
-/// 20 ms of patience.
+/// Minimum time between two rounds, per scheduled pod. Each round counts all scheduled pods, so 10,000 pods add 20 ms.
 const REST_FOR_A_POD: Duration = Duration::from_micros(2);
-/// The same for each node, whose pods are counted.
+/// Minimum time between two rounds, per node.
 const REST_FOR_A_NODE: Duration = Duration::from_micros(20);
-/// Delay before a pod that fits nowhere is retried, if no change comes earlier.
+/// Delay before an unschedulable pod is retried, unless the cluster changes sooner.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// Assigns pods to nodes.
 pub struct Scheduler;
 
-/// All nodes, the pods on them, and the pods without a node.
+/// All nodes, the scheduled pods, and the pods waiting to be scheduled.
 #[derive(Default)]
 pub struct Observed {
     nodes: Vec<Arc<Node>>,
@@ -56,7 +57,7 @@ pub struct Observed {
     /// The storage for the claims of the waiting pods.
     storage: Storage,
     budgets: Vec<Arc<PodDisruptionBudget>>,
-    /// Whether pods with claims are left out, since the caches do not show any claims yet.
+    /// Whether the storage caches have not synced yet. Pods with claims are skipped until they have.
     is_early: bool,
 }
 
@@ -88,7 +89,7 @@ impl Controller for Scheduler {
         if waiting.is_empty() {
             return None;
         }
-        // Other pods need not wait for these caches when a leader begins.
+        // After a leader change, pods without claims do not need to wait for the storage caches.
         let is_early = !Storage::is_known(caches);
         waiting.retain(|pod| !is_early || pods::claims(pod).next().is_none());
         let mut placed = caches.pods.all();
@@ -121,7 +122,7 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
             rooms[*place].take(&Needs::of(pod));
         }
     }
-    // Kubernetes: by priority, then by time.
+    // As in Kubernetes, schedule by priority, then by creation time.
     waiting.sort_by_key(|pod| {
         let created = pod.metadata.creation_timestamp;
         (i64::from(priority(pod)).saturating_neg(), created.seconds, created.nanos, pod.metadata.name.clone())
@@ -132,7 +133,7 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
     let batch = BATCH.max(placed.len() / PLACED_FOR_ONE);
     let mut round = Round::new(rooms, storage, &budgets, placed.iter().map(|pod| priority(pod)).min());
     for pod in &waiting {
-        // Only bound pods count towards a batch: pods that fit nowhere must not block the others.
+        // Only bound pods count towards the batch, so that unschedulable pods do not block other pods.
         if round.bindings.len() >= batch {
             plan.wake(Duration::ZERO);
             break;
@@ -143,7 +144,8 @@ fn plan(observed: Observed, now: Timestamp) -> Plan {
         plan.wake(RETRY);
     }
     plan.actions = round.reports;
-    // A pod that ends others is marked before: whoever goes on after a crash must not end even more.
+    // Write a preemptor's nomination before evicting its victims, so that a restarted scheduler does not evict more
+    // pods.
     let together = [round.evictions, round.bindings].into_iter().filter(|actions| !actions.is_empty());
     plan.actions.extend(together.map(Action::AtOnce));
     plan

@@ -1,4 +1,4 @@
-//! The needs of a pod, read from its spec once: each is compared with many nodes.
+//! A pod's scheduling requirements, extracted from its spec once because they are compared with many nodes.
 
 use squall_api::core::v1::Pod;
 use squall_api::kinds::pod_spec::{Totals, is_sidecar, pod_requests};
@@ -7,29 +7,29 @@ use squall_api::quantity::Milli;
 use super::room::owner;
 use super::storage::Claims;
 
-/// Assumed requests of a container that has none, for comparing nodes (Kubernetes: 100m, 200Mi).
+/// The requests assumed for a container without requests when scoring nodes (Kubernetes: 100m, 200Mi).
 const ASSUMED: [(&str, Milli); 2] = [("cpu", Milli(100)), ("memory", Milli(200 * 1024 * 1024 * 1_000))];
 
-/// A host port that a pod uses: address, protocol, number.
+/// A host port, as address, protocol and port number.
 pub type HostPort = (String, String, i32);
 
-/// The needs of a pod.
+/// A pod and its scheduling requirements.
 pub struct Needs<'a> {
     pub pod: &'a Pod,
-    /// The uid of its controller; empty without one.
+    /// The UID of the pod's controller, or an empty string.
     pub owner: &'a str,
     pub requests: Totals<'a>,
-    /// Requested cpu and memory in thousandths, with the assumed requests.
+    /// The CPU and memory requests used for scoring, in milli-units. Includes the default requests.
     pub weight: [i128; 2],
     pub ports: Vec<HostPort>,
-    /// Its claims, if it is still to be placed.
+    /// The pod's claims. Only set for a pod that is being scheduled.
     pub claims: Claims,
-    /// Whether it is known that no placed pod has anti-affinity, so that not all nodes have to be searched for one.
+    /// Whether no scheduled pod has anti-affinity, in which case the search for anti-affinity terms is skipped.
     pub is_welcome: bool,
 }
 
 impl<'a> Needs<'a> {
-    /// Reads the needs of a pod.
+    /// Extracts the scheduling requirements of a pod.
     pub fn of(pod: &'a Pod) -> Self {
         let assumed = pod_requests(&pod.spec, &ASSUMED);
         let weight = ["cpu", "memory"].map(|name| assumed.get(name).map_or(0, |amount| amount.0));
@@ -46,7 +46,7 @@ impl<'a> Needs<'a> {
     }
 }
 
-/// Returns the host ports of the containers that run all the time.
+/// Returns the host ports of the pod's regular and sidecar containers.
 fn host_ports(pod: &Pod) -> impl Iterator<Item = HostPort> {
     let sidecars = pod.spec.init_containers.iter().filter(|container| is_sidecar(container));
     let ports = pod.spec.containers.iter().chain(sidecars).flat_map(|container| &container.ports);

@@ -1,4 +1,4 @@
-//! Preemption: pods of lower priority end so that another one fits (Kubernetes: `DefaultPreemption`).
+//! Preemption: evicts lower-priority pods so that a pending pod fits (Kubernetes: `DefaultPreemption`).
 
 use std::cmp::Reverse;
 use std::sync::Arc;
@@ -21,13 +21,13 @@ use crate::runtime::Action;
 const TARGET: &str = "DisruptionTarget";
 const REASON: &str = "PreemptionByScheduler";
 
-/// The pods that have to end on a node.
+/// The pods to evict from one node.
 pub struct Victims<'a> {
-    /// The node.
+    /// The index of the node.
     pub place: usize,
-    /// The most important first.
+    /// The victims, most important first.
     pub pods: Vec<&'a Pod>,
-    /// How many of them a disruption budget would keep.
+    /// How many of the evictions violate a PodDisruptionBudget.
     violations: usize,
 }
 
@@ -36,7 +36,8 @@ pub fn priority(pod: &Pod) -> i32 {
     pod.spec.priority.unwrap_or(0)
 }
 
-/// Whether a pod may end others now. One that has done so waits until they are gone, unless the node can no longer take it.
+/// Returns whether a pod may preempt other pods now. A pod that has already preempted waits for its victims to
+/// terminate, unless its nominated node is no longer suitable.
 pub fn may_preempt(pod: &Pod, rooms: &[Room<'_>], contended: &[usize]) -> bool {
     let is_going = |other: &&Pod| {
         let is_target =
@@ -49,7 +50,7 @@ pub fn may_preempt(pod: &Pod, rooms: &[Room<'_>], contended: &[usize]) -> bool {
     pod.spec.preemption_policy.as_deref() != Some("Never") && !is_awaiting
 }
 
-/// Returns the pods whose end makes room for another one at the least cost; `None` if that helps on no node.
+/// Returns the cheapest set of victims that lets the pod fit, or `None` if preemption helps on no node.
 pub fn victims<'a>(
     rooms: &mut [Room<'a>],
     contended: &[usize],
@@ -67,23 +68,23 @@ pub fn victims<'a>(
     found.into_iter().min_by_key(cost)
 }
 
-/// Kubernetes: first what budgets would keep counts, then the most important pod, the sum of all priorities, the number of
-/// pods, and last how long the most important one has run.
+/// Returns the sort key of a set of victims. As in Kubernetes, the criteria are PodDisruptionBudget violations, the
+/// highest priority, the sum of priorities, the number of pods, and how long the highest-priority pod has run.
 fn cost(victims: &Victims<'_>) -> (usize, i32, i64, usize, Reverse<(i64, i32)>) {
     let highest = victims.pods.iter().map(|pod| priority(pod)).max().unwrap_or(i32::MIN);
-    // So that a few pods of negative priority cost less than many.
+    // Make all priorities positive, so that fewer pods with negative priority cost less than more pods.
     let above_zero = |pod: &&Pod| i64::from(priority(pod)).saturating_add(i64::from(i32::MAX)).saturating_add(1);
     let sum = victims.pods.iter().map(above_zero).fold(0, i64::saturating_add);
     let oldest = victims.pods.iter().filter(|pod| priority(pod) == highest).map(|pod| started(pod)).min();
     (victims.violations, highest, sum, victims.pods.len(), Reverse(oldest.unwrap_or_default()))
 }
 
-/// Returns when a pod has started. One that has not yet counts as the youngest.
+/// Returns a pod's start time. A pod that has not started counts as the youngest.
 fn started(pod: &Pod) -> (i64, i32) {
     pod.status.start_time.as_ref().map_or((i64::MAX, 0), |time| (time.seconds, time.nanos))
 }
 
-/// Returns the fewest and least important pods whose end makes room on a node.
+/// Returns the fewest and least important pods that must be evicted from a node.
 fn on_node<'a>(
     rooms: &mut [Room<'a>],
     place: usize,
@@ -99,7 +100,8 @@ fn on_node<'a>(
     lower.sort_by_key(|pod| (Reverse(priority(pod)), started(pod)));
     let (kept, free) = split(&lower, budgets);
     let (mut pods, mut violations) = (Vec::new(), 0_usize);
-    // The most important pods stay if they can, and those that a budget keeps before the others.
+    // Spare as many pods as possible: first the pods that a PodDisruptionBudget protects, then the rest, each in order
+    // of importance.
     for (pod, is_kept) in kept.into_iter().map(|pod| (pod, true)).chain(free.into_iter().map(|pod| (pod, false))) {
         staying.push(pod);
         if !fits_beside(rooms, place, &staying, needs, storage) {
@@ -112,7 +114,7 @@ fn on_node<'a>(
     (!pods.is_empty()).then_some(Victims { place, pods, violations })
 }
 
-/// Whether a pod would fit on a node that had only these pods.
+/// Returns whether the pod would fit on a node that had only `pods`.
 fn fits_beside<'a>(
     rooms: &mut [Room<'a>],
     place: usize,
@@ -132,7 +134,7 @@ fn fits_beside<'a>(
     fits
 }
 
-/// Separates the pods that a disruption budget would keep from the others.
+/// Splits pods into those whose eviction would violate a PodDisruptionBudget and the rest.
 fn split<'a>(pods: &[&'a Pod], budgets: &[Arc<PodDisruptionBudget>]) -> (Vec<&'a Pod>, Vec<&'a Pod>) {
     let mut left: Vec<i32> = budgets.iter().map(|budget| budget.status.disruptions_allowed).collect();
     pods.iter().copied().partition(|pod| {
@@ -145,13 +147,14 @@ fn split<'a>(pods: &[&'a Pod], budgets: &[Arc<PodDisruptionBudget>]) -> (Vec<&'a
     })
 }
 
-/// Whether the end of a pod costs the budget something. Kubernetes: here, an empty selector selects no pods.
+/// Returns whether evicting the pod counts against the budget. As in Kubernetes' scheduler, an empty selector selects
+/// no pods.
 fn covers(budget: &PodDisruptionBudget, pod: &Pod) -> bool {
     let selects = Selector::from_label_selector(budget.spec.selector.as_ref()).is_some_and(|it| !it.is_everything());
     selects && is_for(budget, pod) && !budget.status.disrupted_pods.contains_key(&pod.metadata.name)
 }
 
-/// Ends a pod for another one.
+/// Returns the action that evicts `victim` in favor of `preemptor`.
 pub fn end(victim: &Pod, preemptor: &Pod, node: &str, now: Timestamp) -> Action {
     let mut marked = victim.clone();
     let condition = PodCondition {
@@ -188,7 +191,7 @@ mod tests {
     use serde_json::{Value, json};
     use squall_api::core::v1::Node;
 
-    /// A pod that needs so many of a node's four cpus.
+    /// Builds a pod that requests `cpu` of a node's four CPUs.
     fn sized(name: &str, node: &str, cpu: &str, priority: i32, more: Value) -> Arc<Pod> {
         let containers = json!([{"name": "a", "image": "x", "resources": {"requests": {"cpu": cpu}}}]);
         let mut json = json!({"metadata": {"uid": name, "labels": {"app": name}},
@@ -201,7 +204,7 @@ mod tests {
         sized(name, node, cpu, priority, json!({}))
     }
 
-    /// A pod that ends for another one.
+    /// Builds a pod that is terminating because it was preempted.
     fn ending(name: &str, node: &str) -> Arc<Pod> {
         let condition = json!([{"type": TARGET, "status": "True", "reason": REASON}]);
         let more =
@@ -209,7 +212,7 @@ mod tests {
         sized(name, node, "4", 0, more)
     }
 
-    /// Returns the pods that end, the node that is kept for the waiting pod as it is written, and the pods that are bound.
+    /// Returns the evicted pods, the nominated node written to the waiting pod's status, and the number of bound pods.
     fn outcome(
         nodes: Vec<Arc<Node>>,
         pods: Vec<Arc<Pod>>,
@@ -292,17 +295,17 @@ mod tests {
         assert_eq!(outcome(plain(&["a"]), pods, Vec::new()), (Vec::new(), Some("a".to_owned()), 0));
     }
 
-    /// Kubernetes 54501: others took the place that a pod had waited for.
+    /// Kubernetes issue 54501: other pods took the capacity that a preemptor was waiting for.
     #[test]
     fn nobody_takes_the_place_that_is_made_for_a_pod() {
         let new = sized("new", "", "4", 9, json!({"status": {"nominatedNodeName": "a"}}));
         let pods = vec![ending("old", "a"), new.clone(), plain_one("other", "", "1", 0)];
         assert_eq!(outcome(plain(&["a"]), pods, Vec::new()), (Vec::new(), Some("a".to_owned()), 0));
         let pods = vec![new, plain_one("other", "", "1", 0)];
-        assert_eq!(outcome(plain(&["a"]), pods, Vec::new()).2, 1, "only the important one");
+        assert_eq!(outcome(plain(&["a"]), pods, Vec::new()).2, 1, "only the high-priority pod is bound");
     }
 
-    /// Kubernetes 92600: a pod waited for a node that could no longer take it.
+    /// Kubernetes issue 92600: a pod kept waiting for a nominated node that could no longer run it.
     #[test]
     fn a_node_that_can_no_longer_take_the_pod_is_given_up() {
         let tainted = node("a", json!({"spec": {"taints": [{"key": "k", "effect": "NoSchedule"}]}}));

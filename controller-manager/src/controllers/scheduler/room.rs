@@ -1,4 +1,4 @@
-//! A node as the scheduler sees it: its pods, their requests, and the capacity that is left.
+//! The scheduler's view of a node: its pods, their requests, and its remaining capacity.
 
 use std::collections::{HashMap, HashSet};
 
@@ -7,25 +7,25 @@ use squall_api::{meta, quantity};
 
 use super::needs::{HostPort, Needs};
 
-/// A node and the pods on it. Amounts are in thousandths.
+/// A node and the pods on it. Amounts are in milli-units.
 pub struct Room<'a> {
     pub node: &'a Node,
     pub pods: Vec<&'a Pod>,
-    /// Those of them that have anti-affinity to other pods.
+    /// The pods on the node that have pod anti-affinity.
     pub unsociable: Vec<&'a Pod>,
     allocatable: HashMap<&'a str, i128>,
-    /// The pods, cpu and memory among them, which every pod asks every node for.
+    /// The allocatable pods, CPU and memory, cached because every filter run needs them.
     usual: [i128; 3],
     requested: HashMap<&'a str, i128>,
-    /// Requested cpu and memory, with the defaults for pods without requests.
+    /// The requested CPU and memory used for scoring, including the default requests.
     weight: [i128; 2],
-    /// Number of pods on the node, by the uid of their controller.
+    /// Number of pods on the node, by the UID of their controller.
     owners: HashMap<&'a str, i64>,
     ports: HashSet<HostPort>,
 }
 
 impl<'a> Room<'a> {
-    /// Creates a room for the node, without pods.
+    /// Creates the state of a node without pods.
     pub fn of(node: &'a Node) -> Self {
         let amounts = node.status.allocatable.iter();
         let allocatable: HashMap<&str, i128> =
@@ -76,7 +76,7 @@ impl<'a> Room<'a> {
         }
     }
 
-    /// Returns which requests of a pod do not fit, in Kubernetes' words.
+    /// Returns which of the pod's requests do not fit, in Kubernetes' wording.
     pub fn lacking(&self, needs: &Needs<'_>) -> Vec<String> {
         let mut lacking = Vec::new();
         let pods = i128::try_from(self.pods.len()).unwrap_or(i128::MAX).saturating_add(1);
@@ -92,7 +92,7 @@ impl<'a> Room<'a> {
         lacking
     }
 
-    /// Whether a host port that the pod wants is taken. The address 0.0.0.0 stands for every address.
+    /// Returns whether a host port that the pod needs is in use. The address 0.0.0.0 conflicts with every address.
     pub fn has_port_clash(&self, needs: &Needs<'_>) -> bool {
         let clashes = |(address, protocol, number): &HostPort| {
             self.ports.iter().any(|(other, other_protocol, other_number)| {
@@ -103,7 +103,7 @@ impl<'a> Room<'a> {
         needs.ports.iter().any(clashes)
     }
 
-    /// Returns the number of pods on the node with the same controller; 0 for a pod without a controller.
+    /// Returns the number of pods on the node with the same controller, or 0 for a pod without a controller.
     pub fn siblings(&self, pod: &Pod) -> i64 {
         Some(owner(pod))
             .filter(|owner| !owner.is_empty())
@@ -112,7 +112,8 @@ impl<'a> Room<'a> {
             .unwrap_or(0)
     }
 
-    /// Returns the used shares of cpu and memory with this pod added, in thousandths. A missing one counts as full.
+    /// Returns the CPU and memory utilization with this pod added, in thousandths. A resource that the node lacks
+    /// counts as fully used.
     pub fn used_with(&self, needs: &Needs<'_>) -> [i128; 2] {
         let [cpu, memory] = needs.weight;
         let part = |used: i128, resource: &str| {
@@ -123,7 +124,7 @@ impl<'a> Room<'a> {
     }
 }
 
-/// Returns the uid of the pod's controller; empty without one.
+/// Returns the UID of the pod's controller, or an empty string.
 pub fn owner(pod: &Pod) -> &str {
     meta::controller_of(&pod.metadata).map_or("", |owner| owner.uid.as_str())
 }

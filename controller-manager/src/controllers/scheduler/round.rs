@@ -1,4 +1,4 @@
-//! One round of the scheduler: the nodes fill up with each pod that is placed.
+//! One scheduling round. Each placement reduces the capacity available to the following pods.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -16,31 +16,32 @@ use super::room::Room;
 use super::storage::Storage;
 use crate::runtime::Action;
 
-/// The nodes as they are after the pods that were placed so far, and what is to be done.
+/// The node state after the placements so far, and the resulting actions.
 pub struct Round<'a> {
     rooms: Vec<Room<'a>>,
     storage: Storage,
     budgets: &'a [Arc<PodDisruptionBudget>],
-    /// The lowest priority of a pod that has a node.
+    /// The lowest priority of any scheduled pod.
     lowest: Option<i32>,
-    /// The uids of pods that end.
+    /// The UIDs of the pods evicted in this round.
     ended: HashSet<&'a str>,
-    /// The controllers whose pods no preemption helps. Their other pods are the same.
+    /// The UIDs of the controllers for whose pods preemption failed. Their other pods are identical, so they are
+    /// skipped.
     hopeless: HashSet<&'a str>,
-    /// Whether no pod with a node has anti-affinity.
+    /// Whether no scheduled pod has anti-affinity.
     is_sociable: bool,
-    /// Why pods fit nowhere.
+    /// Status updates and events for unschedulable pods.
     pub reports: Vec<Action>,
-    /// The ends of pods for others.
+    /// The evictions of preemption victims.
     pub evictions: Vec<Action>,
-    /// Bindings, and what pods need before they can be bound.
+    /// Pod bindings, and the volume writes that must precede a binding.
     pub bindings: Vec<Action>,
-    /// Whether a pod fits nowhere.
+    /// Whether any pod was unschedulable.
     pub has_unfit: bool,
 }
 
 impl<'a> Round<'a> {
-    /// Begins with these nodes and the pods on them.
+    /// Starts a round with the given nodes and their pods.
     pub fn new(
         rooms: Vec<Room<'a>>,
         storage: Storage,
@@ -65,7 +66,7 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Places a pod, or says why it fits nowhere. `first` is the node to begin with.
+    /// Schedules a pod, or reports why it is unschedulable. The search starts at node `offset`.
     pub fn place(&mut self, pod: &'a Pod, first: usize, now: Timestamp) {
         let mut needs = Needs { is_welcome: self.is_sociable, ..Needs::of(pod) };
         let found = match self.storage.claims(pod) {
@@ -88,14 +89,14 @@ impl<'a> Round<'a> {
                 nominated
             }
         };
-        // A node that is kept for a pod is not for those that come after it: they matter less.
+        // Reserve capacity on a nominated node too, because the following pods have no higher priority.
         if let Some(room) = place.and_then(|place| self.rooms.get_mut(place)) {
             room.take(&needs);
             self.is_sociable &= room.unsociable.is_empty();
         }
     }
 
-    /// Binds a pod to its node, or has its claims get their volumes there first.
+    /// Binds a pod to its node, or first requests volumes on that node for its unbound claims.
     fn assign(&mut self, needs: &Needs<'a>, place: usize) {
         let Some(room) = self.rooms.get(place) else { return };
         if needs.claims.are_incomplete() {
@@ -105,7 +106,7 @@ impl<'a> Round<'a> {
         }
     }
 
-    /// Ends pods of lower priority if that makes room for a pod. Returns the node that is kept for it.
+    /// Evicts lower-priority pods if that lets the pod fit. Returns the index of the nominated node.
     fn preempt(&mut self, needs: &Needs<'a>, contended: &[usize], now: Timestamp) -> Option<usize> {
         let pod = needs.pod;
         let is_lowest = self.lowest.is_none_or(|lowest| priority(pod) <= lowest);
@@ -122,7 +123,7 @@ impl<'a> Round<'a> {
             return None;
         };
         let node = self.rooms.get(victims.place)?.name();
-        // Kubernetes: one that is being deleted already only has to be waited for.
+        // As in Kubernetes, a victim that is already terminating is not evicted again.
         for victim in victims.pods.into_iter().filter(|victim| victim.metadata.deletion_timestamp.is_none()) {
             if self.ended.insert(&victim.metadata.uid) {
                 self.evictions.push(preemption::end(victim, pod, node, now));
@@ -144,8 +145,8 @@ fn event(pod: &Pod, event_type: EventType, reason: &'static str, message: String
     Happening { object: ObjectId::of(pod), event_type, reason, message }
 }
 
-/// Reports in the pod's status and in an event why it fits nowhere, and which node is kept for it, unless that has been
-/// reported already.
+/// Reports in the pod's status and in an event why the pod is unschedulable, and sets its nominated node. Skips what
+/// has already been reported.
 fn unschedulable(pod: &Pod, message: String, nominated: &str, now: Timestamp) -> Vec<Action> {
     let before = pod_condition(pod, "PodScheduled").filter(|condition| condition.status == "False");
     let is_told = before.is_some_and(|condition| condition.message == message);

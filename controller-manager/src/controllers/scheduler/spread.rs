@@ -1,4 +1,4 @@
-//! Topology spread: the pods that a constraint selects should be spread evenly over all topology domains.
+//! Topology spread constraints, which distribute matching pods evenly across topology domains.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use super::affinity::node_is_required;
 use super::fit::repels;
 use super::room::Room;
 
-/// Returns why a hard constraint keeps the pod off a node, in Kubernetes' words.
+/// Returns why a `DoNotSchedule` constraint excludes the node, in Kubernetes' wording, or `None` if none does.
 pub fn obstacle(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> Option<&'static str> {
     let hard = alike(pod, "DoNotSchedule");
     for constraint in &hard {
@@ -28,8 +28,8 @@ pub fn obstacle(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> Option<&'stat
     None
 }
 
-/// Returns how crowded the node's topology domains are, by the pod's soft constraints. Less is better. A pod without
-/// constraints is kept apart from its siblings (Kubernetes: by host and by zone).
+/// Returns how crowded the node's topology domains are according to the pod's `ScheduleAnyway` constraints. Lower is
+/// better. As in Kubernetes, a pod without constraints is spread from its siblings by host and by zone.
 pub fn crowd(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> f64 {
     let soft = alike(pod, "ScheduleAnyway");
     if pod.spec.topology_spread_constraints.is_empty() {
@@ -51,7 +51,8 @@ fn zone_crowd(pod: &Pod, room: &Room<'_>, rooms: &[Room<'_>]) -> f64 {
     f64_of(here) * weight(zones.len())
 }
 
-/// Kubernetes: a constraint with many domains has more weight, since each domain has few pods.
+/// Returns the weight of a constraint. As in Kubernetes, it grows with the number of domains, because each domain then
+/// has fewer pods.
 #[expect(clippy::cast_precision_loss, reason = "there are fewer nodes than 2^52")]
 fn weight(domains: usize) -> f64 {
     (domains as f64 + 2.0).ln()
@@ -62,14 +63,14 @@ fn f64_of(count: i64) -> f64 {
     count as f64
 }
 
-/// Returns the pod's constraints that are met in the same way.
+/// Returns the pod's constraints with the given `whenUnsatisfiable` value.
 fn alike<'p>(pod: &'p Pod, when_unsatisfiable: &str) -> Vec<&'p TopologySpreadConstraint> {
     let all = pod.spec.topology_spread_constraints.iter();
     all.filter(|constraint| constraint.when_unsatisfiable == when_unsatisfiable).collect()
 }
 
-/// Counts the pods that a constraint selects, in each topology domain that the pod may go to. A node counts that is in a
-/// domain of each of the constraints `beside`.
+/// Counts the pods that a constraint selects in each topology domain that the pod can use. A node counts only if it has
+/// the topology keys of `all_constraints`.
 fn counts<'a>(
     constraint: &TopologySpreadConstraint,
     beside: &[&TopologySpreadConstraint],
@@ -79,8 +80,8 @@ fn counts<'a>(
     let mut counts: BTreeMap<&str, i64> = BTreeMap::new();
     for room in rooms {
         let Some(domain) = room.label(&constraint.topology_key) else { continue };
-        // Kubernetes: nodes that the pod's node affinity excludes do not count, unless the constraint ignores affinity. Those
-        // that keep the pod off by a taint count, unless the constraint honours taints.
+        // As in Kubernetes, skip nodes that the pod's node affinity excludes, unless `nodeAffinityPolicy` is `Ignore`.
+        // Skip nodes with untolerated taints only if `nodeTaintsPolicy` is `Honor`.
         let is_chosen =
             constraint.node_affinity_policy.as_deref() == Some("Ignore") || node_is_required(pod, room.node);
         let is_open = constraint.node_taints_policy.as_deref() != Some("Honor") || !repels(room.node, pod);

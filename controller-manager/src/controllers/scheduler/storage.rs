@@ -1,5 +1,5 @@
-//! The claims of waiting pods: which nodes reach their volumes, and where a volume can be made for those that wait for their
-//! first pod (Kubernetes: `VolumeBinding`).
+//! Volume binding in the scheduler (Kubernetes: `VolumeBinding`). Decides which nodes can access a pod's volumes, and
+//! where volumes can be found or provisioned for its `WaitForFirstConsumer` claims.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
@@ -18,47 +18,47 @@ use crate::runtime::{Action, CachedKind, Caches};
 
 const EXCLUSIVE: &str = "ReadWriteOncePod";
 
-/// The claims of all waiting pods, and what there is for them.
+/// The claims of all waiting pods, with their volumes and StorageClasses.
 #[derive(Default)]
 pub struct Storage {
-    /// By namespace and name.
+    /// The claims, by namespace and name.
     claims: HashMap<(String, String), Arc<PersistentVolumeClaim>>,
-    /// The volumes that the claims have or may get, by name.
+    /// The bound and candidate volumes of the claims, by name.
     volumes: BTreeMap<String, Volume>,
-    /// By name.
+    /// The StorageClasses, by name.
     classes: HashMap<String, Class>,
-    /// The nodes chosen in this round, by the uid of the claim.
+    /// The nodes selected in this round, by claim UID.
     chosen: HashMap<String, String>,
-    /// The volumes given away in this round.
+    /// The names of the volumes assigned in this round.
     given: HashSet<String>,
 }
 
-/// The claims of a pod that can be placed.
+/// The claims of a schedulable pod.
 #[derive(Default)]
 pub struct Claims {
-    /// Those that have a volume.
+    /// The bound claims.
     bound: Vec<Arc<PersistentVolumeClaim>>,
-    /// Those that get one with their first pod.
+    /// The unbound `WaitForFirstConsumer` claims.
     delayed: Vec<Arc<PersistentVolumeClaim>>,
 }
 
-/// How a claim gets a volume with its first pod.
+/// How a `WaitForFirstConsumer` claim gets its volume.
 enum Supply<'a> {
-    /// The binder is at it.
+    /// A node is already selected, and the binder is working on the claim.
     Awaited,
-    /// This one is free.
+    /// The claim is bound to this existing volume.
     Free(&'a Volume),
-    /// One is made for the pod's node.
+    /// A volume is provisioned for the pod's node.
     Made,
 }
 
 impl Claims {
-    /// Whether the pod has to wait for a volume once it has a node.
+    /// Returns whether the pod must wait for a volume after its node is chosen.
     pub fn are_incomplete(&self) -> bool {
         !self.delayed.is_empty()
     }
 
-    /// Whether another pod uses a claim that only one pod may use.
+    /// Returns whether another pod uses one of the `ReadWriteOncePod` claims.
     pub fn are_in_use(&self, rooms: &[Room<'_>]) -> bool {
         let is_exclusive =
             |claim: &&Arc<PersistentVolumeClaim>| claim.spec.access_modes.iter().any(|mode| mode == EXCLUSIVE);
@@ -75,12 +75,12 @@ impl Claims {
 }
 
 impl Storage {
-    /// Whether the caches of claims and volumes have been filled for the first time.
+    /// Returns whether the storage caches have completed their initial sync.
     pub fn is_known(caches: &Caches) -> bool {
         kinds().into_iter().all(|kind| caches.reached(CachedKind::Untyped(kind)) > 0)
     }
 
-    /// Collects what there is for the claims of these pods.
+    /// Collects the claims of the `waiting` pods, with their volumes and StorageClasses.
     pub fn of(waiting: &[Arc<Pod>], caches: &Caches) -> Self {
         let mut storage = Self::default();
         for pod in waiting {
@@ -115,7 +115,7 @@ impl Storage {
         self.claims.insert((claim.metadata.namespace.clone(), claim.metadata.name.clone()), Arc::new(claim));
     }
 
-    /// Returns the claims of a pod. The error says why it has to wait whatever node there is, in Kubernetes' words.
+    /// Returns the claims of a pod. Fails, in Kubernetes' wording, if the claims prevent scheduling on any node.
     pub fn claims(&self, pod: &Pod) -> Result<Claims, String> {
         let (mut claims, mut has_unbound) = (Claims::default(), false);
         for pods::Used { name, is_ephemeral } in pods::claims(pod) {
@@ -148,7 +148,7 @@ impl Storage {
         if has_unbound { Err("pod has unbound immediate PersistentVolumeClaims".to_owned()) } else { Ok(claims) }
     }
 
-    /// Returns why the volumes of a pod keep it off a node, in Kubernetes' words.
+    /// Returns why the pod's volumes exclude a node, in Kubernetes' wording.
     pub fn obstacles(&self, claims: &Claims, node: &Node) -> Vec<&'static str> {
         let volumes = || claims.bound.iter().map(|claim| self.volumes.get(&claim.spec.volume_name));
         let problems = [
@@ -168,14 +168,14 @@ impl Storage {
         problems.into_iter().filter(|(is_one, _)| *is_one).map(|(_, reason)| reason).collect()
     }
 
-    /// Returns how claims get their volumes if their first pod goes to this node; `None` if one of them would get none.
+    /// Returns how each claim gets its volume if the pod runs on `node`, or `None` if any claim cannot get a volume.
     fn supplies<'a>(
         &'a self,
         delayed: &'a [Arc<PersistentVolumeClaim>],
         node: &Node,
     ) -> Option<Vec<(&'a PersistentVolumeClaim, Supply<'a>)>> {
         let mut claims: Vec<&PersistentVolumeClaim> = delayed.iter().map(AsRef::as_ref).collect();
-        // Kubernetes: so that a small claim does not take the only large volume.
+        // As in Kubernetes, match the claims in order of size, smallest first.
         claims.sort_by_key(|claim| size_of(claim));
         let mut taken: HashSet<&str> = HashSet::new();
         let mut supplies = Vec::new();
@@ -204,7 +204,7 @@ impl Storage {
         Some(supplies)
     }
 
-    /// Has the claims of a pod get their volumes, now that it has a node. Returns the writes that the binder waits for.
+    /// Assigns volumes to a pod's claims for the chosen node. Returns the writes that trigger the binder.
     pub fn assign(&mut self, claims: &Claims, node: &Node) -> Vec<Action> {
         let (mut actions, mut given, mut chosen) = (Vec::new(), Vec::new(), Vec::new());
         for (claim, supply) in self.supplies(&claims.delayed, node).unwrap_or_default() {
@@ -248,7 +248,7 @@ mod tests {
         claim(name, BIND_COMPLETED, &json!({"spec": {"volumeName": name, "accessModes": [mode]}}))
     }
 
-    /// A volume that pods on one node reach.
+    /// Builds a volume that is accessible only from `node`.
     fn volume(name: &str, node: &str) -> Volume {
         let term = json!({"matchExpressions": [{"key": "kubernetes.io/hostname", "operator": "In", "values": [node]}]});
         let json = json!({"metadata": {"name": name}, "status": {"phase": "Available"}, "spec": {"storageClassName": "new",
@@ -257,7 +257,7 @@ mod tests {
         Volume::read(&Object::from_json(Volume::kind().unwrap(), json).unwrap()).unwrap()
     }
 
-    /// Volumes of the class `new` are made for the first pod.
+    /// Builds a [`Storage`] in which class `new` waits for the first consumer and class `now` binds immediately.
     fn storage(claims: Vec<PersistentVolumeClaim>, volumes: Vec<Volume>) -> Storage {
         let class = |name: &str, is_delayed| {
             let provisioner = "example.com/p".to_owned();
@@ -277,7 +277,7 @@ mod tests {
         pod(name, json!({"metadata": {"uid": name}, "spec": {"volumes": volumes}}))
     }
 
-    /// Returns what is written, and why a pod has to wait.
+    /// Returns the planned writes, and the reason why a pod is unschedulable.
     fn planned(storage: Storage, waiting: Vec<Arc<Pod>>) -> (Vec<Action>, String) {
         let observed = Observed { nodes: plain(&["a", "b"]), waiting, storage, ..Observed::default() };
         let (mut writes, mut why) = (Vec::new(), String::new());
@@ -339,7 +339,7 @@ mod tests {
         let selected = PersistentVolumeClaim::try_from(written.as_ref().clone()).unwrap();
         let (writes, why) = planned(storage(vec![selected], Vec::new()), waiting());
         assert_eq!((writes.len(), why.as_str()), (0, ""), "both wait for the volume");
-        // One that exists and fits comes before a new one.
+        // An existing matching volume is preferred over provisioning.
         let (writes, _) = planned(
             storage(vec![claim("c", "a", &new)], vec![volume("free-a", "a"), volume("free-b", "b")]),
             waiting(),

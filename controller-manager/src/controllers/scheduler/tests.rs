@@ -1,4 +1,4 @@
-//! Tests where pods are placed, and which reason is reported for those that fit nowhere.
+//! Tests where pods are scheduled, and which reason is reported for unschedulable pods.
 
 use super::*;
 use serde_json::{Value, json};
@@ -32,7 +32,7 @@ pub fn plain(names: &[&str]) -> Vec<Arc<Node>> {
     names.iter().map(|name| node(name, json!({}))).collect()
 }
 
-/// Returns the node of each placed pod, in the order of the pods' names, and the plan.
+/// Returns the node of each bound pod, sorted by pod name, and the plan.
 fn placed(nodes: Vec<Arc<Node>>, waiting: Vec<Arc<Pod>>) -> (Vec<String>, Plan) {
     let there = waiting.iter().filter(|pod| !pod.spec.node_name.is_empty()).cloned().collect();
     let waiting = waiting.into_iter().filter(|pod| pod.spec.node_name.is_empty()).collect();
@@ -243,8 +243,8 @@ fn a_term_may_select_namespaces_by_their_labels() {
         pod(name, json!({"metadata": {"namespace": namespace}, "spec": {"nodeName": node}}))
     };
     let all = vec![other("1", "default", "a"), other("2", "till", "b"), lonely.clone()];
-    assert_eq!(placed(plain(&["a", "b"]), all).0, ["a"], "only pods of the blue team are shunned");
-    // Those that are there object by the labels of the new pod's namespace.
+    assert_eq!(placed(plain(&["a", "b"]), all).0, ["a"], "only pods in the blue team's namespaces are avoided");
+    // The anti-affinity of existing pods is matched against the labels of the new pod's namespace.
     let mut alone = lonely.as_ref().clone();
     alone.spec.node_name = "a".to_owned();
     let pinned = json!({"kubernetes.io/hostname": "a"});

@@ -8,7 +8,7 @@ use squall_api::core::v1::{LoadBalancerIngress, Service};
 
 use crate::runtime::{Action, CachedKind, Caches, Controller, Key, ObjectChange, Plan};
 
-/// Offset of the external address from the cluster address; the two ranges have the same size.
+/// Offset of the external address from the cluster IP. The two address ranges have the same size.
 const ABOVE: u32 = 16 << 8;
 
 /// Assigns external addresses to services.
@@ -37,7 +37,7 @@ impl Controller for ServiceController {
     }
 
     fn plan(&self, service: Arc<Service>, _: Timestamp) -> Plan {
-        // Kubernetes: a service with a class is the business of whoever serves that class.
+        // As in Kubernetes, a Service with a `loadBalancerClass` is handled by the controller for that class.
         if service.spec.load_balancer_class.is_some() {
             return Plan::default();
         }
@@ -51,7 +51,7 @@ impl Controller for ServiceController {
     }
 }
 
-/// Derives the external address from the cluster address, so that no two services share one.
+/// Derives the external address from the cluster IP, which makes it unique.
 fn ingress(service: &Service) -> Vec<LoadBalancerIngress> {
     let address = service.spec.cluster_ip.parse::<Ipv4Addr>().ok().filter(|_| service.spec.r#type == "LoadBalancer");
     let external = address.and_then(|address| u32::from(address).checked_add(ABOVE)).map(Ipv4Addr::from);

@@ -1,4 +1,4 @@
-//! Carries out the steps for the pods of a StatefulSet: the objects to write, and their events in Kubernetes' words.
+//! Turns the steps for a StatefulSet's pods into actions, with events that use Kubernetes' wording.
 
 use std::collections::BTreeMap;
 
@@ -13,7 +13,7 @@ use super::order::{Step, Wanted};
 use super::status::Replica;
 use crate::runtime::Action;
 
-/// An act, with the reasons of its events.
+/// A pod operation and its event reasons.
 struct Act {
     verb: &'static str,
     done: &'static str,
@@ -24,22 +24,22 @@ const CREATE: Act = Act { verb: "Create", done: "SuccessfulCreate", failed: "Fai
 const UPDATE: Act = Act { verb: "Update", done: "SuccessfulUpdate", failed: "FailedUpdate" };
 const DELETE: Act = Act { verb: "Delete", done: "SuccessfulDelete", failed: "FailedDelete" };
 
-/// The state that the actions are made from.
+/// The state needed to build actions.
 pub struct Actions<'a> {
     pub set: &'a StatefulSet,
     pub wanted: Wanted,
-    /// The pods of the set, sorted.
+    /// The pods of the StatefulSet, sorted by ordinal.
     pub replicas: &'a [Replica<'a>],
-    /// The claims that there are, by name.
+    /// The existing claims, by name.
     pub claims: &'a BTreeMap<String, PersistentVolumeClaim>,
-    /// The current revision, and its template.
+    /// The name and template of the current revision.
     pub current: (&'a str, &'a PodTemplateSpec),
-    /// The newest revision, and its template.
+    /// The name and template of the update revision.
     pub newest: (&'a str, &'a PodTemplateSpec),
 }
 
 impl Actions<'_> {
-    /// Returns the actions for lists of steps that follow each other.
+    /// Returns the actions for consecutive batches of steps.
     pub fn of(&self, steps: &[Vec<Step>]) -> Vec<Action> {
         let actions = steps.iter().map(|steps| steps.iter().flat_map(|step| self.act(*step)).collect::<Vec<Action>>());
         let any = actions.filter(|actions| !actions.is_empty());
@@ -91,7 +91,7 @@ impl Actions<'_> {
         self.with_events(&DELETE, pod, vec![action])
     }
 
-    /// Creates the claims that a pod lacks, and corrects the owners of the others.
+    /// Creates a pod's missing claims, and corrects the owners of its existing claims.
     fn add_claims(&self, pod: &Pod, ordinal: i32) -> Vec<Action> {
         let owners = Owners::of(self.set, pod, Place::Kept);
         let mut actions = self.missing_claims(pod, &owners, ordinal);
@@ -108,7 +108,7 @@ impl Actions<'_> {
         actions
     }
 
-    /// Gives a pod the labels, the volumes and the claims that it should have.
+    /// Corrects a pod's labels and volumes, and the owners of its claims.
     fn correct(&self, pod: &Pod, ordinal: i32) -> Option<Action> {
         let mut actions = self.entrust_claims(&Owners::of(self.set, pod, Place::Kept), ordinal);
         if let Some(corrected) = identity::corrected(self.set, pod, ordinal) {
@@ -117,7 +117,7 @@ impl Actions<'_> {
         (!actions.is_empty()).then(|| self.with_events(&UPDATE, pod, actions))
     }
 
-    /// Corrects the owners of the claims that a pod has.
+    /// Corrects the owner references of a pod's existing claims.
     fn entrust_claims(&self, owners: &Owners, ordinal: i32) -> Vec<Action> {
         let corrected = self.existing(ordinal).filter_map(|claim| Some((claim, owners.corrected(claim)?)));
         corrected.map(|(claim, owners)| Action::SetOwners { object: Box::new(claim.clone().into()), owners }).collect()
@@ -144,7 +144,7 @@ impl Actions<'_> {
             .collect()
     }
 
-    /// The claims that there are for the pod with this ordinal.
+    /// Returns the existing claims of the pod with this ordinal.
     fn existing(&self, ordinal: i32) -> impl Iterator<Item = &PersistentVolumeClaim> {
         let (set, templates) = (&self.set.metadata.name, &self.set.spec.volume_claim_templates);
         let name = move |template: &PersistentVolumeClaim| claim_name(&template.metadata.name, set, ordinal);
@@ -159,7 +159,7 @@ impl Actions<'_> {
         format!("{} Pod {} in StatefulSet {} failed error: ", act.verb, pod.metadata.name, self.set.metadata.name)
     }
 
-    /// Performs actions for a pod one after the other, and records the outcome.
+    /// Runs a pod's actions in order, and records an event for the result.
     fn with_events(&self, act: &Act, pod: &Pod, actions: Vec<Action>) -> Action {
         let (pod_name, set) = (&pod.metadata.name, &self.set.metadata.name);
         let done = format!("{} Pod {pod_name} in StatefulSet {set} successful", act.verb);

@@ -1,4 +1,5 @@
-//! The claims of the pods, and who owns them: a claim is deleted with its owner.
+//! Builds the PersistentVolumeClaims of a StatefulSet's pods and sets their owners. A claim is garbage collected with
+//! its owner.
 
 use squall_api::apps::v1::StatefulSet;
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
@@ -9,16 +10,16 @@ use super::identity::claim_name;
 
 const DELETE: &str = "Delete";
 
-/// Whether the set still wants a pod.
+/// Whether a pod is within the StatefulSet's desired ordinals.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Place {
-    /// The set wants it.
+    /// The pod is within the desired ordinals.
     Kept,
-    /// It is removed, since the set has shrunk.
+    /// The pod is being removed by a scale-down.
     Surplus,
 }
 
-/// Builds the claim that the pod with this ordinal has by a template.
+/// Builds the claim for the pod with this ordinal from a claim template.
 pub fn build(set: &StatefulSet, template: &PersistentVolumeClaim, ordinal: i32) -> PersistentVolumeClaim {
     let mut claim = template.clone();
     claim.metadata.name = claim_name(&template.metadata.name, &set.metadata.name, ordinal);
@@ -28,20 +29,20 @@ pub fn build(set: &StatefulSet, template: &PersistentVolumeClaim, ordinal: i32) 
     claim
 }
 
-/// Those who may own the claims of a pod, by the retention policies of its set.
+/// The possible owners of a pod's claims, according to the StatefulSet's retention policy.
 pub struct Owners {
     set: OwnerReference,
     pod: OwnerReference,
-    /// The one who should; `None` if the claims stay.
+    /// The owner that the claims should have, or `None` if they are retained.
     wanted: Option<OwnerReference>,
-    /// Whether both policies retain the claims.
+    /// Whether both `whenDeleted` and `whenScaled` retain the claims.
     is_retained: bool,
-    /// Whether claims are deleted with the pods that a smaller set does not want.
+    /// Whether `whenScaled` is `Delete`.
     is_scaled: bool,
 }
 
 impl Owners {
-    /// Returns the owners for the claims of a pod, which need not exist yet.
+    /// Returns the owners for the claims of a pod. The pod does not need to exist yet.
     pub fn of(set: &StatefulSet, pod: &Pod, place: Place) -> Self {
         let policy = set.spec.persistent_volume_claim_retention_policy.clone().unwrap_or_default();
         let (is_scaled, is_deleted) = (policy.when_scaled == DELETE, policy.when_deleted == DELETE);
@@ -53,19 +54,21 @@ impl Owners {
         Self { set, pod, wanted, is_retained: !is_scaled && !is_deleted, is_scaled }
     }
 
-    /// Whether the claim goes with an earlier pod of this name, so that the new one has to wait for another claim.
+    /// Returns whether the claim is about to be deleted with a previous pod of the same name. The new pod must wait for
+    /// a new claim.
     pub fn is_leaving(&self, claim: &PersistentVolumeClaim) -> bool {
         self.is_scaled && has_stale(claim, &self.pod)
     }
 
-    /// Whether somebody else controls the claim, so that the policies do not count.
+    /// Returns whether another controller owns the claim, in which case the retention policy is ignored.
     pub fn is_foreign(&self, claim: &PersistentVolumeClaim) -> bool {
         let is_other = |owner: &&OwnerReference| !is_same(owner, &self.set) && !is_same(owner, &self.pod);
         let mut others = claim.metadata.owner_references.iter().filter(is_other);
         !self.is_retained && others.any(|owner| owner.controller == Some(true))
     }
 
-    /// Returns the owners that the claim should have; `None` if it has them, or if it goes with an earlier set or pod.
+    /// Returns the owner references that the claim should have. Returns `None` if they are already correct, or if the
+    /// claim belongs to a previous StatefulSet or pod of the same name.
     pub fn corrected(&self, claim: &PersistentVolumeClaim) -> Option<Vec<OwnerReference>> {
         if has_stale(claim, &self.set) || has_stale(claim, &self.pod) {
             return None;
@@ -85,7 +88,7 @@ fn is_same(one: &OwnerReference, other: &OwnerReference) -> bool {
     (&one.api_version, &one.kind, &one.name) == (&other.api_version, &other.kind, &other.name)
 }
 
-/// Whether the claim belongs to an earlier owner of the same name.
+/// Returns whether the claim belongs to a previous owner with the same name.
 fn has_stale(claim: &PersistentVolumeClaim, owner: &OwnerReference) -> bool {
     claim.metadata.owner_references.iter().any(|found| is_same(found, owner) && found.uid != owner.uid)
 }
@@ -119,7 +122,7 @@ mod tests {
         claim
     }
 
-    /// The uids of the owners after a correction.
+    /// Returns the UIDs of the claim's owners after correction.
     fn owners(owners: &Owners, claim: &PersistentVolumeClaim) -> String {
         let owners = owners.corrected(claim).unwrap_or_else(|| claim.metadata.owner_references.clone());
         owners.into_iter().map(|owner| owner.uid).collect::<Vec<_>>().join(" ")
@@ -160,7 +163,7 @@ mod tests {
         assert!(ours.is_foreign(&claim(vec![other(true)])) && !ours.is_foreign(&claim(vec![other(false)])));
     }
 
-    /// Kubernetes: a pod that came back before its old claim was gone lost its volume while it ran.
+    /// In Kubernetes, a pod that was recreated before its old claim was deleted lost its volume while running.
     #[test]
     fn a_claim_that_goes_with_an_earlier_pod_is_left_alone() {
         let set = set("Retain", "Delete");

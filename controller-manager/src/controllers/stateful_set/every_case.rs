@@ -1,11 +1,11 @@
-//! Every small StatefulSet: each state that its pods can be in, and the next steps from it.
+//! Exhaustive test of the next steps from every pod state of a small StatefulSet.
 //!
-//! Each step leaves less work, and a state without a step is the end or waits for a pod that is not available. So every
-//! change comes to its end, or stands still behind a broken pod as in Kubernetes.
+//! Each step reduces the remaining work, and a state without steps is either complete or waiting for an unavailable
+//! pod. Every change therefore completes or, as in Kubernetes, is blocked by a broken pod.
 
 use super::order::{Member, State, Step, Update, Wanted};
 
-/// The states of a pod that matter while nothing fails, and all of them.
+/// The pod states without failures, and all pod states. The flag marks a terminating pod.
 const HEALTHY: &[(State, bool)] = &[(State::Pending, false), (State::Available, false)];
 const ALL: &[(State, bool)] = &[
     (State::Pending, false),
@@ -17,8 +17,8 @@ const ALL: &[(State, bool)] = &[
 
 type Visit<'a> = &'a mut dyn FnMut(&[Member]);
 
-/// Visits all pods with ordinals from `ordinal` to below `most`, each of which is missing, or old or updated in one of the
-/// states.
+/// Visits every combination of pods with ordinals in `ordinal..end`. Each pod is either missing, or is old or updated
+/// and in one of `states`.
 fn every_state(ordinal: i32, most: i32, states: &[(State, bool)], pods: &mut Vec<Member>, visit: Visit<'_>) {
     if ordinal == most {
         return visit(pods);
@@ -33,7 +33,7 @@ fn every_state(ordinal: i32, most: i32, states: &[(State, bool)], pods: &mut Vec
     }
 }
 
-/// The wishes of a set, with the numbers of its strategy.
+/// A desired state and the parameters of its update strategy.
 struct Case {
     wanted: Wanted,
     partition: i32,
@@ -53,12 +53,12 @@ fn are_available(pods: &[Member], mut ordinals: std::ops::Range<i32>) -> bool {
 }
 
 impl Case {
-    /// How many of the wanted pods are available.
+    /// Returns the number of desired pods that are available.
     fn available(&self, pods: &[Member]) -> usize {
         pods.iter().filter(|pod| self.wanted.includes(pod.ordinal) && is_available(pod)).count()
     }
 
-    /// The work that is left for an ordinal, as a number that each step reduces.
+    /// Returns the remaining work for an ordinal, as a number that each step reduces.
     fn work(&self, pods: &[Member], ordinal: i32) -> i32 {
         let is_wanted = self.wanted.includes(ordinal);
         match find(pods, ordinal) {
@@ -69,7 +69,7 @@ impl Case {
         }
     }
 
-    /// The pods after that of an ordinal was made or deleted.
+    /// Returns the pods after the pod with this ordinal is created or deleted.
     fn after(&self, pods: &[Member], ordinal: i32) -> Vec<Member> {
         let mut pods = pods.to_vec();
         if let Some(pod) = pods.iter_mut().find(|pod| pod.ordinal == ordinal) {
@@ -81,7 +81,7 @@ impl Case {
         pods
     }
 
-    /// Whether it is the turn of an ordinal.
+    /// Returns whether the ordering rules allow acting on this ordinal.
     fn is_next(&self, pods: &[Member], ordinal: i32) -> bool {
         let (wanted, is_parallel) = (&self.wanted, self.wanted.is_parallel);
         let is_complete = is_parallel || are_available(pods, 0..wanted.replicas);
@@ -107,34 +107,34 @@ impl Case {
         for step in &steps {
             let (Step::Create(ordinal) | Step::Delete(ordinal)) = *step else { unreachable!("{step:?}") };
             let is_missing = find(&now, ordinal).is_none();
-            assert_eq!(is_missing, *step == Step::Create(ordinal), "{step:?} makes no sense, {}", context());
+            assert_eq!(is_missing, *step == Step::Create(ordinal), "{step:?} does not match the pod's existence: {}", context());
             assert!(self.is_next(pods, ordinal), "{step:?} is out of order, {}", context());
             let next = self.after(&now, ordinal);
-            assert!(self.work(&next, ordinal) < self.work(&now, ordinal), "{step:?} is no progress, {}", context());
+            assert!(self.work(&next, ordinal) < self.work(&now, ordinal), "{step:?} makes no progress: {}", context());
             now = next;
         }
         let wanted = usize::try_from(self.wanted.replicas).unwrap();
         let before = self.available(pods);
         let needed = match self.max_unavailable {
             Some(number) => wanted.saturating_sub(usize::try_from(number).unwrap()),
-            // Kubernetes: an update of parallel pods does not look at those with lower ordinals.
+            // As in Kubernetes, an update of parallel pods ignores the pods with lower ordinals.
             None => wanted.min(before).saturating_sub(1),
         };
-        assert!(self.available(&now) >= needed.min(before), "too few are left, {}", context());
+        assert!(self.available(&now) >= needed.min(before), "too few available pods: {}", context());
         assert!(steps.len() <= 1 || self.wanted.is_parallel || self.max_unavailable.is_some(), "{}", context());
         let is_done = (0..6).all(|ordinal| self.work(pods, ordinal) == 0);
         let waits = pods.iter().any(|pod| !is_available(pod));
-        assert!(!steps.is_empty() || is_done || waits, "it stands still, {}", context());
+        assert!(!steps.is_empty() || is_done || waits, "the StatefulSet is stuck: {}", context());
     }
 }
 
-/// The next creations and deletions.
+/// Returns the next creations and deletions.
 fn changes(wanted: &Wanted, pods: &[Member]) -> Vec<Step> {
     let steps = wanted.steps(pods).into_iter().flatten();
     steps.filter(|step| matches!(step, Step::Create(_) | Step::Delete(_))).collect()
 }
 
-/// Visits all states for each size, partition, policy and limit. Returns how many there were.
+/// Checks all states for each size, partition, policy and limit. Returns the number of states.
 fn check_all(most: i32, states: &[(State, bool)]) -> usize {
     let mut count = 0;
     for replicas in 0..=most {
@@ -179,7 +179,8 @@ fn pods_that_only_users_delete_stay() {
 
 const NOTHING: [Step; 0] = [];
 
-/// The next creations and deletions for pods that are each `o`ld or `n`ew, in capitals if they are available.
+/// Returns the next creations and deletions. Each letter in `pods` is an `o`ld or `n`ew pod, in upper case if the pod
+/// is available.
 fn next(wanted: &Wanted, pods: &str) -> Vec<Step> {
     let state = |is_available: bool| if is_available { State::Available } else { State::Unavailable };
     let member = |(ordinal, letter): (i32, char)| Member {
@@ -197,7 +198,8 @@ fn rolling(replicas: i32, is_parallel: bool, max_unavailable: Option<i32>) -> Wa
     Wanted { start: 0, replicas, current: 0, is_parallel, update }
 }
 
-/// Kubernetes 67250: after an update that breaks the last pod, neither going back nor a better update touches it.
+/// Kubernetes issue 67250: after an update breaks the last pod, neither a rollback nor a fixed template replaces that
+/// pod.
 #[test]
 fn a_broken_update_stands_still_unless_the_pods_are_parallel() {
     assert_eq!(next(&rolling(3, false, None), "OOO"), [Step::Delete(2)]);
@@ -205,7 +207,7 @@ fn a_broken_update_stands_still_unless_the_pods_are_parallel() {
     assert_eq!(next(&rolling(3, true, None), "OOo"), [Step::Delete(2)]);
 }
 
-/// Kubernetes 137409: parallel pods that never were available were not replaced if the set limited their number.
+/// Kubernetes issue 137409: with `Parallel` and `maxUnavailable`, pods that were never available were not replaced.
 #[test]
 fn old_pods_that_are_broken_do_not_use_up_the_limit() {
     assert_eq!(next(&rolling(2, true, Some(1)), "oo"), [Step::Delete(1), Step::Delete(0)]);
@@ -215,12 +217,13 @@ fn old_pods_that_are_broken_do_not_use_up_the_limit() {
     assert_eq!(next(&rolling(3, false, Some(2)), "OOO"), [Step::Delete(2), Step::Delete(1)]);
 }
 
-/// Kubernetes 123918, 57865: a set whose last pod was ready but not available yet, or broken, did not shrink.
+/// Kubernetes issues 123918 and 57865: a StatefulSet did not scale down if its last pod was broken, or ready but not
+/// yet available.
 #[test]
 fn a_set_shrinks_by_its_last_pod_even_if_that_is_not_available() {
     assert_eq!(next(&rolling(1, false, None), "NNn"), [Step::Delete(2)]);
     assert_eq!(next(&rolling(0, false, None), "n"), [Step::Delete(0)]);
-    assert_eq!(next(&rolling(1, false, None), "nNN"), NOTHING, "one that stays is broken");
-    assert_eq!(next(&rolling(1, false, None), "Nnn"), NOTHING, "two that go are broken");
+    assert_eq!(next(&rolling(1, false, None), "nNN"), NOTHING, "a desired pod is broken");
+    assert_eq!(next(&rolling(1, false, None), "Nnn"), NOTHING, "two surplus pods are broken");
     assert_eq!(next(&rolling(1, true, None), "Nnn"), [Step::Delete(2), Step::Delete(1)]);
 }

@@ -1,13 +1,13 @@
-//! The identity that a pod has from its ordinal: its name, its labels, its host name, and the volumes of its claims.
+//! The identity that a pod derives from its ordinal: its name, labels, hostname and claim volumes.
 
 use squall_api::apps::v1::StatefulSet;
 use squall_api::controller_revision::REVISION_LABEL;
 use squall_api::core::v1::{PersistentVolumeClaimVolumeSource, Pod, PodTemplateSpec, Volume};
 use squall_api::meta;
 
-/// The label with the name of the pod, by which a service can select it alone.
+/// The label that holds the pod's name, so that a Service can select a single pod.
 const POD_NAME: &str = "statefulset.kubernetes.io/pod-name";
-/// The label with the ordinal of the pod.
+/// The label that holds the pod's ordinal.
 const POD_INDEX: &str = "apps.kubernetes.io/pod-index";
 
 /// Returns the name of the pod with this ordinal.
@@ -15,13 +15,13 @@ pub fn pod_name(set: &str, ordinal: i32) -> String {
     format!("{set}-{ordinal}")
 }
 
-/// Returns the ordinal of a pod; `None` if the set gives no pod this name.
+/// Returns the ordinal in a pod's name, or `None` if the name does not belong to the StatefulSet.
 pub fn ordinal_of(set: &str, pod: &str) -> Option<i32> {
     let digits = pod.strip_prefix(set)?.strip_prefix('-')?;
     digits.parse().ok().filter(|ordinal: &i32| *ordinal >= 0 && ordinal.to_string() == digits)
 }
 
-/// Returns the name of the claim that the pod with this ordinal has by a template.
+/// Returns the name of the claim for a claim template and ordinal.
 pub fn claim_name(template: &str, set: &str, ordinal: i32) -> String {
     format!("{template}-{set}-{ordinal}")
 }
@@ -45,7 +45,7 @@ pub fn build(set: &StatefulSet, template: &PodTemplateSpec, revision: &str, ordi
     pod
 }
 
-/// Returns the pod with the labels and the volumes that its ordinal gives it; `None` if it has them.
+/// Returns the pod with the labels and volumes for its ordinal, or `None` if they are already correct.
 pub fn corrected(set: &StatefulSet, pod: &Pod, ordinal: i32) -> Option<Pod> {
     let has_name = pod.metadata.labels.get(POD_NAME) == Some(&pod.metadata.name);
     let has_volumes = volumes(set, ordinal).all(|wanted| {
@@ -70,7 +70,7 @@ fn set_labels(pod: &mut Pod, ordinal: i32) {
     metadata.labels.insert(POD_INDEX.to_owned(), ordinal.to_string());
 }
 
-/// Adds the volumes of the claims. They replace others of the same names.
+/// Adds the volumes for the pod's claims, replacing volumes with the same names.
 fn set_volumes(pod: &mut Pod, set: &StatefulSet, ordinal: i32) {
     let claimed: Vec<Volume> = volumes(set, ordinal).collect();
     let own = std::mem::take(&mut pod.spec.volumes);

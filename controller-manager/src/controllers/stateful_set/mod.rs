@@ -1,7 +1,8 @@
-//! The StatefulSet controller: pods with names, an order and claims of their own.
+//! The StatefulSet controller, which manages pods with stable names, ordering and their own PersistentVolumeClaims.
 //!
-//! `plan` makes the decisions in order. `order` says which pods come next, `actions` carries that out, `identity` and
-//! `claims` say what each pod has, and `status` counts. The history of templates is in `controllers/revisions.rs`.
+//! `plan` drives one reconciliation. `order` decides which pods to act on next, and `actions` turns those steps into
+//! writes. `identity` and `claims` build each pod and its claims, and `status` computes the status. The template
+//! history is in `controllers/revisions.rs`.
 
 mod actions;
 mod claims;
@@ -39,7 +40,7 @@ pub struct StatefulSetController {
 }
 
 impl StatefulSetController {
-    /// Creates a controller that has seen no pod yet.
+    /// Creates a controller that has not observed any pod.
     pub fn new(timing: Timing) -> Self {
         Self { timing, seen: Seen::default() }
     }
@@ -48,13 +49,14 @@ impl StatefulSetController {
 /// The observed state of a StatefulSet.
 pub struct Observed {
     pub set: StatefulSet,
-    /// The pods that it controls, and those without a controller in its namespace.
+    /// The StatefulSet's pods, and the orphaned pods in its namespace.
     pub pods: Vec<Arc<Pod>>,
-    /// By uid: how long each pod that we saw become ready has been ready, by our own clock.
+    /// How long each pod has been ready on the controller's clock, by UID. Only includes pods that were observed
+    /// becoming ready.
     pub ready_for: HashMap<String, Duration>,
-    /// Its revisions, and others that it may adopt or that may have a name of its own.
+    /// The StatefulSet's revisions, orphaned revisions, and revisions whose names could collide with a new revision.
     pub revisions: Vec<ControllerRevision>,
-    /// The claims of its pods, by name, and of those that it may create next.
+    /// The existing claims of the current pods and of the pods that may be created next, by name.
     pub claims: BTreeMap<String, PersistentVolumeClaim>,
 }
 
@@ -110,7 +112,8 @@ impl Controller for StatefulSetController {
     }
 }
 
-/// Returns the name of the set that a pod or a revision belongs to, or that may adopt it: its own name begins with that.
+/// Returns the name of the StatefulSet that owns a pod or revision. For an orphan, returns the name prefix, which
+/// identifies the StatefulSet that may adopt it.
 fn owner(meta: &ObjectMeta) -> Option<&str> {
     match meta::controller_of(meta) {
         Some(owner) => Some(owner.name.as_str()).filter(|_| owner.kind == "StatefulSet"),
@@ -118,7 +121,7 @@ fn owner(meta: &ObjectMeta) -> Option<&str> {
     }
 }
 
-/// Returns the sets for whose pods a claim may be, by its name.
+/// Returns the StatefulSets whose claim naming pattern matches the claim.
 fn claiming(caches: &Caches, claim: &ObjectMeta) -> Vec<Key> {
     let Some((front, _)) = claim.name.rsplit_once('-') else { return Vec::new() };
     let sets = caches.untyped.cache(StatefulSet::kind()).map(|cache| cache.in_namespace(&claim.namespace));

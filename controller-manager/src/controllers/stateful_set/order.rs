@@ -1,8 +1,9 @@
-//! Decides which pods of a StatefulSet are made, replaced and removed next.
+//! Decides which pods of a StatefulSet to create, replace and remove next.
 //!
-//! With `OrderedReady`, each pod waits until those before it are available, a removal until all that stay are, and an
-//! update until nothing is left to remove. So a pod that never becomes available holds up everything after it, even the
-//! update that would mend it (Kubernetes 67250). With `Parallel`, only updates wait.
+//! With `OrderedReady`, a pod is created once all lower ordinals are available, a surplus pod is removed once all
+//! desired pods are available, and an update starts once no surplus pod remains. A pod that never becomes available
+//! therefore blocks all later steps, even the update that would fix it (Kubernetes issue 67250). With `Parallel`, only
+//! updates wait.
 
 use squall_api::apps::v1::StatefulSet;
 use squall_api::intstr::IntOrString;
@@ -11,27 +12,27 @@ use squall_api::limits::Limits;
 /// Maximum number of pods to create at once, as in Kubernetes.
 const BURST: usize = 500;
 
-/// A pod of the set, as far as the order depends on it.
+/// The properties of a pod that affect ordering.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Member {
     pub ordinal: i32,
     pub state: State,
-    /// Whether it is being deleted.
+    /// Whether the pod is being deleted.
     pub is_going: bool,
-    /// Whether it has the newest template.
+    /// Whether the pod uses the update revision.
     pub is_updated: bool,
 }
 
-/// How far a pod is.
+/// The lifecycle state of a pod.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum State {
-    /// Its containers have not started yet.
+    /// The pod's containers have not started yet.
     Pending,
-    /// It runs, but has not been ready for long enough.
+    /// The pod is running, but has not been ready for `minReadySeconds`.
     Unavailable,
-    /// It has been ready for long enough.
+    /// The pod has been ready for `minReadySeconds`.
     Available,
-    /// It has failed or succeeded, and another pod must take its place.
+    /// The pod has failed or succeeded, and must be replaced.
     Ended,
 }
 
@@ -40,36 +41,36 @@ impl Member {
         self.state == State::Available && !self.is_going
     }
 
-    /// Whether an update has to delete it.
+    /// Returns whether an update must delete the pod.
     fn is_outdated(&self) -> bool {
         !self.is_updated && !self.is_going && self.state != State::Ended
     }
 }
 
-/// The wishes of a StatefulSet for its pods.
+/// The desired state of a StatefulSet's pods.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Wanted {
     /// The first ordinal.
     pub start: i32,
     /// The number of pods.
     pub replicas: i32,
-    /// How many of the first pods are made from the current template instead of the newest.
+    /// The number of leading pods that are created from the current revision instead of the update revision.
     pub current: i32,
-    /// The policy `Parallel`: no pod waits for another one to be made or removed.
+    /// Whether the pod management policy is `Parallel`, so that creations and removals do not wait for other pods.
     pub is_parallel: bool,
     pub update: Update,
 }
 
-/// How pods get a new template.
+/// How pods are updated to a new template.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Update {
-    /// Users delete the pods.
+    /// A pod is updated only when a user deletes it.
     OnDelete,
-    /// The last pods are replaced first, and the first ones, as many as `partition`, never.
+    /// Pods are replaced from the highest ordinal down. The first `partition` pods are never replaced.
     Rolling {
         partition: i32,
-        /// How many pods may be unavailable. Without a number, one pod is replaced at a time, and only those after it have
-        /// to be available.
+        /// How many pods may be unavailable. If `None`, one pod is replaced at a time, and only the pods with higher
+        /// ordinals must be available.
         max_unavailable: Option<i32>,
     },
 }
@@ -77,20 +78,20 @@ pub enum Update {
 /// A step for the pod with this ordinal.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// Create its claims, and then the pod.
+    /// Create the pod's claims, and then the pod.
     Create(i32),
     /// Delete the pod.
     Delete(i32),
-    /// Create the claims that a pending pod lacks.
+    /// Create the missing claims of a pending pod.
     AddClaims(i32),
-    /// Correct what the pod has from the set: its labels, its volumes and the owners of its claims.
+    /// Correct the pod's labels and volumes, and the owners of its claims.
     Correct(i32),
     /// Correct the owners of the claims of a pod that will be removed.
     EntrustClaims(i32),
 }
 
 impl Wanted {
-    /// Returns what a set wants. `current` is the number of its pods that have the current template.
+    /// Returns the desired state of a StatefulSet. `current` is the number of its pods that use the current revision.
     pub fn of(set: &StatefulSet, current: i32) -> Self {
         let spec = &set.spec;
         let replicas = spec.replicas.unwrap_or(1);
@@ -101,7 +102,8 @@ impl Wanted {
         let max_unavailable = rolling.and_then(|rolling| rolling.max_unavailable.as_ref()).map(resolve);
         let (current, update) = match spec.update_strategy.r#type.as_str() {
             "OnDelete" => (0, Update::OnDelete),
-            // Kubernetes: without a partition, a pod that is lost during an update comes back as it was.
+            // As in Kubernetes, without `rollingUpdate` settings, a pod that is lost during an update is recreated at
+            // its old revision.
             _ if rolling.is_none() => (current, Update::Rolling { partition, max_unavailable }),
             _ => (partition, Update::Rolling { partition, max_unavailable }),
         };
@@ -114,23 +116,24 @@ impl Wanted {
         }
     }
 
-    /// Returns the ordinals to look at if there are this many pods: all, or so many that enough of them have no pod.
+    /// Returns the desired ordinals, limited so that one batch of pods can be created when `pods` pods already exist.
     pub fn ordinals(&self, pods: usize) -> impl Iterator<Item = i32> + use<> {
         let start = self.start;
         (0..self.replicas).map_while(move |index| start.checked_add(index)).take(pods.saturating_add(BURST))
     }
 
-    /// Whether the set wants a pod with this ordinal.
+    /// Returns whether the ordinal is within the desired range.
     pub fn includes(&self, ordinal: i32) -> bool {
         (0..self.replicas).contains(&ordinal.saturating_sub(self.start))
     }
 
-    /// Whether the pod with this ordinal is made from the current template instead of the newest.
+    /// Returns whether the pod with this ordinal is created from the current revision instead of the update revision.
     pub fn is_current(&self, ordinal: i32) -> bool {
         ordinal.saturating_sub(self.start) < self.current
     }
 
-    /// Returns the next steps for these pods, which are sorted. Each list of steps begins after the one before it.
+    /// Returns the next steps for `pods`, which must be sorted by ordinal. Each batch of steps starts after the
+    /// previous batch.
     pub fn steps(&self, pods: &[Member]) -> Vec<Vec<Step>> {
         let (kept, surplus): (Vec<Member>, Vec<Member>) =
             pods.iter().copied().partition(|pod| self.includes(pod.ordinal));
@@ -146,7 +149,7 @@ impl Wanted {
         steps
     }
 
-    /// Makes the pods that are missing, and deletes those that have ended.
+    /// Creates missing pods, and deletes terminal pods.
     fn tend(&self, kept: &[Member]) -> Vec<Step> {
         let mut steps = Vec::new();
         let mut pods = kept.iter().peekable();
@@ -170,8 +173,8 @@ impl Wanted {
         steps
     }
 
-    /// Deletes surplus pods: the last one if the pods are ordered. One that is not available waits for those before it that
-    /// are not, as in Kubernetes.
+    /// Deletes surplus pods, or only the last one if the pods are ordered. As in Kubernetes, an unavailable surplus pod
+    /// waits for unavailable surplus pods with lower ordinals.
     fn remove(&self, surplus: &[Member]) -> Vec<Step> {
         let first_unavailable = surplus.iter().find(|pod| !pod.is_available());
         let is_due = |pod: &&Member| pod.is_available() || first_unavailable == Some(*pod);
@@ -180,21 +183,22 @@ impl Wanted {
         due.map(|pod| Step::Delete(pod.ordinal)).collect()
     }
 
-    /// Deletes pods with an old template, to replace them.
+    /// Deletes outdated pods so that they are recreated.
     fn update(&self, kept: &[Member]) -> Vec<Step> {
         let Update::Rolling { partition, max_unavailable } = self.update else { return Vec::new() };
         let first = self.start.saturating_add(partition);
         let Some(max_unavailable) = max_unavailable else {
             let last = self.start.saturating_add(self.replicas).saturating_sub(1);
             let mut places = (first..=last).rev().zip(kept.iter().rev());
-            // An ordinal without a pod is just getting one.
+            // An ordinal without a pod is about to get one.
             let next =
                 places.find(|(ordinal, pod)| pod.ordinal != *ordinal || pod.is_outdated() || !pod.is_available());
             let outdated = next.filter(|(ordinal, pod)| pod.ordinal == *ordinal && pod.is_outdated());
             return outdated.map(|(ordinal, _)| Step::Delete(ordinal)).into_iter().collect();
         };
         let outdated = kept.iter().rev().filter(|pod| pod.ordinal >= first && pod.is_outdated());
-        // Those that are not available cost nothing (Kubernetes 137409: they used up the number, and nothing went on).
+        // Unavailable pods can be replaced without reducing availability. In Kubernetes issue 137409, they used up
+        // `maxUnavailable` and blocked the update.
         let (available, broken): (Vec<&Member>, Vec<&Member>) = outdated.partition(|pod| pod.is_available());
         let count = i32::try_from(kept.iter().filter(|pod| pod.is_available()).count()).unwrap_or(i32::MAX);
         let room = max_unavailable.saturating_sub(self.replicas.saturating_sub(count));

@@ -1,4 +1,4 @@
-//! Plans the next actions for a StatefulSet: the decisions in order.
+//! Plans the next actions for a StatefulSet.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ use crate::controllers::revisions::{self, Naming, Present, Snapshot};
 use crate::runtime::ownership::{Claim, claim, settle};
 use crate::runtime::{Action, Plan};
 
-/// Rest after a reconciliation, for each hundred pods of the set.
+/// Delay after a reconciliation, per 100 pods of the StatefulSet.
 const REST: Duration = Duration::from_millis(2);
 
 /// Decides what to do for a StatefulSet.
@@ -44,19 +44,21 @@ pub fn plan(observed: &Observed, timing: &Timing, now: Timestamp) -> Plan {
     let mut replicas: Vec<Replica<'_>> = replica.collect();
     replicas.sort_by_key(|replica| replica.ordinal);
     let actions = if set.metadata.deletion_timestamp.is_some() {
-        // As in Kubernetes, its pods go with it. A new revision would hold it up.
+        // As in Kubernetes, only update the status. The pods are deleted with the StatefulSet, and a new revision would
+        // delay the deletion.
         let StatefulSetStatus { current_revision, update_revision, .. } = &set.status;
         store(set, counted(set, &replicas, current_revision, update_revision)).into_iter().collect()
     } else {
         reconcile(observed, &own, &replicas)
     };
     let wake_after = replicas.iter().filter_map(|replica| replica.wait).filter(|wait| !wait.is_zero()).min();
-    // Among a thousand pods some are always changing, and each reconciliation looks at them all.
+    // Each reconciliation visits all pods, and in a large set some pod is always changing, so limit the rate.
     let rest = REST.saturating_mul(u32::try_from(observed.pods.len() / 100).unwrap_or(u32::MAX).min(100));
     Plan { actions, wake_after, rest }
 }
 
-/// Decides what to do about a pod. As in Kubernetes, a set does not keep a pod that has no name of its own.
+/// Decides whether to keep, adopt or release a pod. As in Kubernetes, a StatefulSet only owns pods whose names match
+/// its naming pattern.
 fn claim_pod(set: &StatefulSet, selector: &Selector, pod: &Pod) -> Claim {
     let is_named = ordinal_of(&set.metadata.name, &pod.metadata.name).is_some();
     match claim(&set.metadata, selector, &pod.metadata) {
@@ -71,7 +73,7 @@ fn store(set: &StatefulSet, status: StatefulSetStatus) -> Option<Action> {
     (changed.status != set.status).then(|| Action::UpdateStatus(Box::new(changed.into())))
 }
 
-/// Decides about revisions, status and pods. `own` are the revisions of the set, sorted.
+/// Plans the changes to revisions, status and pods. `own` holds the StatefulSet's revisions, sorted.
 fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replica<'_>]) -> Vec<Action> {
     let set = &observed.set;
     let snapshot = Snapshot {
@@ -93,7 +95,7 @@ fn reconcile(observed: &Observed, own: &[ControllerRevision], replicas: &[Replic
         let name = &revision.metadata.name;
         name == current_name || name == newest_name || replicas.iter().any(|replica| replica.has(name))
     };
-    // The limit is for those that no pod needs.
+    // The history limit applies only to unused revisions.
     let history: Vec<&ControllerRevision> = own.iter().filter(|revision| !is_used(revision)).collect();
     actions.extend(revisions::forget(&history, set.spec.revision_history_limit, |_| false));
 

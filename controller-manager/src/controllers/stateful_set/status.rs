@@ -1,4 +1,4 @@
-//! The status of a StatefulSet: how many of its pods there are, and by which revisions they were made.
+//! Computes the status of a StatefulSet: its pod counts, in total and by revision.
 
 use std::time::Duration;
 
@@ -14,12 +14,12 @@ use super::order::{Member, State};
 pub struct Replica<'a> {
     pub ordinal: i32,
     pub pod: &'a Pod,
-    /// Time until it is available; `None` if it is not ready.
+    /// The time until the pod becomes available, or `None` if it is not ready.
     pub wait: Option<Duration>,
 }
 
 impl Replica<'_> {
-    /// Whether a revision made the pod.
+    /// Returns whether the pod was created from the revision.
     pub fn has(&self, revision: &str) -> bool {
         self.pod.metadata.labels.get(REVISION_LABEL).is_some_and(|found| found == revision)
     }
@@ -32,7 +32,7 @@ impl Replica<'_> {
         self.pod.status.phase == "Running"
     }
 
-    /// Returns what the order of steps depends on. `newest` is the name of the newest revision.
+    /// Returns the pod's properties that affect ordering. `newest` is the name of the update revision.
     pub fn member(&self, newest: &str) -> Member {
         let state = match self.pod.status.phase.as_str() {
             "Failed" | "Succeeded" => State::Ended,
@@ -44,7 +44,7 @@ impl Replica<'_> {
     }
 }
 
-/// Returns the status with the present counts. `current` and `newest` are the names of the revisions.
+/// Returns the status with updated counts. `current` and `newest` are the names of the current and update revisions.
 pub fn counted(set: &StatefulSet, replicas: &[Replica<'_>], current: &str, newest: &str) -> StatefulSetStatus {
     let count = |is_counted: &dyn Fn(&Replica<'_>) -> bool| {
         i32::try_from(replicas.iter().filter(|replica| is_counted(replica)).count()).unwrap_or(i32::MAX)

@@ -1,4 +1,4 @@
-//! Golden traces: the pods of a StatefulSet that are made and deleted, one after the other.
+//! Golden traces of the order in which a StatefulSet's pods are created and deleted.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use squall_api::metav1::v1::Time;
 use super::world::World;
 use crate::runtime::Action;
 
-/// Whether a pod has this image.
+/// Returns a predicate that matches pods with this image.
 fn has(image: &str) -> impl Fn(&Pod) -> bool {
     move |pod| pod.spec.containers[0].image == image
 }
@@ -17,7 +17,7 @@ fn all(_: &Pod) -> bool {
     true
 }
 
-/// A set whose pods run.
+/// Returns a simulation whose pods are all running.
 fn running(replicas: i32, change: impl Fn(&mut World)) -> World {
     let mut world = World::new(replicas);
     change(&mut world);
@@ -92,7 +92,7 @@ fn the_status_names_the_revisions_and_counts_their_pods() {
     assert_eq!((status.current_replicas, status.updated_replicas), (3, 3));
 }
 
-/// Kubernetes 78853, 75498: below the partition, a pod that is lost during an update got the new template.
+/// Kubernetes issues 78853 and 75498: a pod below the partition that was lost during an update got the new template.
 #[test]
 fn a_lost_pod_comes_back_as_it_was_below_the_partition() {
     let mut world = running(3, |world| world.set_partition(2));
@@ -103,7 +103,7 @@ fn a_lost_pod_comes_back_as_it_was_below_the_partition() {
     assert_eq!(images(&world), "v1 v1 v2");
 }
 
-/// Kubernetes 67250: the way back from a broken update is to delete its pod.
+/// Kubernetes issue 67250: to recover from a broken update, the user must delete the broken pod.
 #[test]
 fn a_broken_update_stands_still_until_its_pod_is_deleted() {
     let mut world = running(3, |_| {});
@@ -158,7 +158,7 @@ fn with_claims(world: &mut World) {
     policy.when_deleted = "Delete".to_owned();
 }
 
-/// The owners of a claim.
+/// Returns the kinds of a claim's owners.
 fn owners(world: &World, claim: &str) -> Vec<String> {
     world.claims[claim].metadata.owner_references.iter().map(|owner| owner.kind.clone()).collect()
 }
@@ -178,12 +178,12 @@ fn a_pod_has_its_claim_first_and_the_claim_goes_with_its_owner() {
         (owners(&world, "data-db-0"), owners(&world, "data-db-1")),
         (vec!["StatefulSet".into()], vec!["Pod".into()])
     );
-    // The garbage collector has not deleted it yet: a new pod would lose it.
+    // The garbage collector has not deleted the claim yet, so a new pod would lose it.
     world.set.spec.replicas = Some(2);
     assert_eq!(world.settle(all), "");
     world.claims.remove("data-db-1");
     assert_eq!(world.settle(all), "+1");
-    // A claim that was lost is made again for a pod that waits for it.
+    // A lost claim is recreated for a pending pod.
     world.pods[0].status.phase = "Pending".to_owned();
     world.claims.remove("data-db-0");
     world.step();

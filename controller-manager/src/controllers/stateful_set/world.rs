@@ -1,4 +1,4 @@
-//! For tests: simulates a StatefulSet with a kubelet that runs and removes its pods at once.
+//! Test simulation of a StatefulSet, with a kubelet that starts and removes pods immediately.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,11 +22,11 @@ pub struct World {
     pub revisions: Vec<ControllerRevision>,
     pub claims: BTreeMap<String, PersistentVolumeClaim>,
     pub seconds: i64,
-    /// The pods that were made (`+0`) and deleted (`-0`).
+    /// The pods that were created (`+0`) and deleted (`-0`).
     pub trace: Vec<String>,
     /// The reasons and messages of the events.
     pub events: Vec<String>,
-    /// How many objects were ever made.
+    /// The total number of objects created.
     made: i64,
 }
 
@@ -70,7 +70,7 @@ impl World {
         plan::plan(&observed, &Timing::KUBERNETES, Timestamp::from_second(self.seconds).unwrap())
     }
 
-    /// Plans and acts once. Returns true if there was anything to do.
+    /// Reconciles once. Returns `true` if the plan had any action.
     pub fn step(&mut self) -> bool {
         let actions = self.plan().actions;
         let acted = !actions.is_empty();
@@ -78,7 +78,7 @@ impl World {
         acted
     }
 
-    /// Plans and acts until nothing changes any more. Of the pods, those run that may.
+    /// Runs until nothing changes, and returns the trace. Only pods that `may_run` accepts are started.
     pub fn settle(&mut self, may_run: impl Fn(&Pod) -> bool) -> String {
         self.trace.clear();
         for _ in 0..200 {
@@ -87,10 +87,10 @@ impl World {
                 return self.trace.join(" ");
             }
         }
-        unreachable!("does not settle: {:?}", self.trace);
+        unreachable!("the StatefulSet did not settle: {:?}", self.trace);
     }
 
-    /// Removes the pods that are being deleted, and makes the others ready that may run. Returns true if any changed.
+    /// Removes terminating pods, and starts the pending pods that `may_run` accepts. Returns `true` if any pod changed.
     fn run_pods(&mut self, may_run: impl Fn(&Pod) -> bool) -> bool {
         let count = self.pods.len();
         self.pods.retain(|pod| pod.metadata.deletion_timestamp.is_none());
@@ -128,7 +128,7 @@ impl World {
             }
             Action::UpdateStatus(object) => self.set.status = StatefulSet::try_from(*object).unwrap().status,
             Action::SetOwners { object, owners } => {
-                let claim = self.claims.get_mut(&object.meta().name).expect("only claims get other owners here");
+                let claim = self.claims.get_mut(&object.meta().name).expect("only claims change owners in this simulation");
                 claim.metadata.owner_references = owners;
             }
             Action::Delete { name, uid, .. } => {
@@ -150,7 +150,7 @@ impl World {
         match object.kind() {
             squall_api::Kind::Pod => {
                 let mut pod = Pod::try_from(object).unwrap();
-                assert!(self.pods.iter().all(|other| other.metadata.name != name), "{name} is there already");
+                assert!(self.pods.iter().all(|other| other.metadata.name != name), "{name} already exists");
                 "Pending".clone_into(&mut pod.status.phase);
                 self.pods.push(pod);
                 self.trace.push(name.replace("db-", "+"));

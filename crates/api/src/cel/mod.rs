@@ -1,9 +1,10 @@
-//! Rules in the Common Expression Language, as Kubernetes checks, prices and evaluates them.
+//! An implementation of the Common Expression Language (CEL) as Kubernetes uses it: type checking, cost estimation and
+//! evaluation.
 //!
-//! An expression is parsed and gets its types with the rules and the messages of cel-go, so that what Kubernetes refuses is
-//! refused here for the same reason. No clock, no randomness, no I/O: the same expression gives the same value everywhere.
+//! Parsing and type checking follow the rules and messages of cel-go, so an expression that Kubernetes rejects is
+//! rejected here for the same reason. Evaluation is deterministic: it uses no clock, randomness or I/O.
 //!
-//! Whatever comes in is hostile: length, depth and cost are bounded, and nothing panics.
+//! All input is untrusted. Length, depth and cost are bounded, and no input causes a panic.
 
 mod accumulator;
 mod ast;
@@ -48,71 +49,71 @@ pub use types::{Declaration, Field, ListKind, Shape, escape, is_reserved};
 pub use value::{Key, Value};
 pub use variable::Variable;
 
-/// An operator or a function does not take values of these types.
+/// The error for an operator or function that does not accept the given argument types.
 const NO_OVERLOAD: &str = "no such overload";
 
-/// The most that one evaluation may cost (Kubernetes: `PerCallLimit`, about 0.1 s).
+/// The maximum cost of one evaluation (Kubernetes: `PerCallLimit`, about 0.1 s).
 pub const MOST_FOR_A_CALL: u64 = 1_000_000;
 
-/// An expression whose types have been checked.
+/// A parsed and type-checked expression.
 #[derive(Debug, Clone)]
 pub struct Program(typed::Checked);
 
-/// The reason why an expression has no value.
+/// The reason why an evaluation failed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Failure {
-    /// Something went wrong: `no such key: x`.
+    /// An evaluation error, such as `no such key: x`.
     Error(String),
-    /// The evaluation costs more than it may.
+    /// The evaluation exceeded its cost budget.
     OutOfBudget,
 }
 
 impl Program {
-    /// Parses an expression and checks its types. The errors are those of cel-go, with a line and a mark for each.
+    /// Parses and type-checks an expression. Errors match cel-go's, including the source line and a position marker.
     pub fn compile(text: &str, variables: Vec<Variable>) -> Result<Self, String> {
         let parsed = parser::parse(text).map_err(|problem| error::display(text, vec![problem]))?;
         check::check(parsed, variables).map(Self).map_err(|problems| error::display(text, problems))
     }
 
-    /// Whether every value is true or false.
+    /// Returns whether the result type is `bool`.
     #[must_use]
     pub fn is_condition(&self) -> bool {
         matches!(self.0.kind, Type::Bool)
     }
 
-    /// Whether only the evaluation tells the type of the value.
+    /// Returns whether the result type is `dyn`, that is, known only at run time.
     #[must_use]
     pub fn is_any(&self) -> bool {
         self.0.kind.is_dyn()
     }
 
-    /// Whether every value is a text.
+    /// Returns whether the result type is `string`.
     #[must_use]
     pub fn is_text(&self) -> bool {
         matches!(self.0.kind, Type::String)
     }
 
-    /// Returns the type of every value, as messages name it: `int`, `list(string)`.
+    /// Returns the name of the result type, such as `int` or `list(string)`.
     #[must_use]
     pub fn kind(&self) -> String {
         self.0.kind.to_string()
     }
 
-    /// Whether the expression uses a variable.
+    /// Returns whether the expression references a variable.
     #[must_use]
     pub fn uses(&self, variable: &str) -> bool {
         self.0.uses(variable)
     }
 
-    /// Returns the reason why a conversion of a literal such as `int('x')` fails. Kubernetes finds out before any
-    /// evaluation.
+    /// Returns the error of an invalid constant conversion such as `int('x')`, if there is one. Kubernetes detects
+    /// these before evaluation.
     #[must_use]
     pub fn wrong_constant(&self) -> Option<String> {
         self.0.wrong_constant()
     }
 
-    /// Returns the most that an evaluation may cost, by the limits that are declared of the data (Kubernetes accepts and
-    /// refuses rules by this number).
+    /// Returns the estimated maximum cost of an evaluation, based on the size limits declared in `data`. Kubernetes
+    /// uses this estimate to accept or reject rules.
     #[must_use]
     pub fn most_cost(&self, data: &Arc<Declaration>) -> u64 {
         estimate::most(&self.0, data)
@@ -123,7 +124,7 @@ impl Program {
         self.eval_with(variables, budget, &mut Patterns::default())
     }
 
-    /// Evaluates the expression as `eval` does, with the patterns that earlier evaluations have compiled.
+    /// Like [`Self::eval`], but reuses the regular expressions that previous evaluations compiled.
     pub fn eval_with(
         &self,
         variables: Vec<(&str, Value)>,
