@@ -14,7 +14,7 @@ use crate::kinds::Kinds;
 use crate::moment::{self, Moment};
 use crate::{request_log, rest};
 
-/// The recorded owner of the fields that commands write, however this program is called.
+/// The field manager for writes by commands. It does not depend on the binary name.
 pub const FIELD_MANAGER: &str = "ctl";
 
 /// A client and a namespace.
@@ -22,21 +22,21 @@ pub struct Context {
     pub client: Client,
     /// The cluster and the user of the kubeconfig.
     pub entry: ClusterEntry,
-    /// The kubeconfig with that entry, which names the server for clients of Kubernetes.
+    /// The kubeconfig that contains `entry`, with the server address for Kubernetes clients.
     pub config: Kubeconfig,
     pub namespace: String,
     /// The namespace given with `--namespace`, if any.
     pub asked_namespace: Option<String>,
-    /// Whether the cluster is not one of Squall's: it is only read.
+    /// Whether the cluster is not a Squall cluster. External clusters are read-only.
     pub is_other: bool,
-    /// The moment that it looks at; `None` for the present.
+    /// The point in the past at which objects are read, or `None` for the present.
     past: Option<Moment>,
-    /// The kinds that users have defined, once they were asked for.
+    /// The custom resource kinds, fetched on first use.
     pub custom: OnceCell<Kinds>,
 }
 
 impl Context {
-    /// Finds the context by the flags, the environment and the current folder.
+    /// Builds the context from the flags, the environment and the working directory.
     pub async fn find(global: &Global) -> Result<Self, Failure> {
         let (path, mut config) = kubeconfig(global)?;
         request_log::config_loaded(global.verbosity, &path);
@@ -54,7 +54,7 @@ impl Context {
                 (entry, client)
             }
         };
-        // kubectl: zero sets no limit. The client's default remains.
+        // As in kubectl, zero means no explicit limit, so the client's default applies.
         if let Some(timeout) = global.request_timeout.filter(|timeout| !timeout.is_zero()) {
             client = client.with_deadline(timeout);
         }
@@ -74,7 +74,7 @@ impl Context {
         })
     }
 
-    /// Returns the same context, which shows objects as they were.
+    /// Returns a copy of the context that reads objects as of `moment`.
     pub async fn at(&self, moment: Option<&str>) -> Result<Self, Failure> {
         let past = match moment {
             Some(text) => Some(moment::find(&self.client, text).await?),
@@ -84,7 +84,7 @@ impl Context {
         Ok(Self { client, past, ..self.again() })
     }
 
-    /// Returns the same context for another task.
+    /// Returns a copy of the context for another task.
     pub fn again(&self) -> Self {
         Self {
             client: self.client.clone(),
@@ -98,17 +98,17 @@ impl Context {
         }
     }
 
-    /// Returns the time from which ages count.
+    /// Returns the time from which ages are computed.
     pub fn now(&self) -> Timestamp {
         self.past.map_or_else(Timestamp::now, |past| past.time)
     }
 
-    /// Returns the kinds that users have defined.
+    /// Returns the custom resource kinds.
     pub async fn kinds(&self) -> Result<&Kinds, squall_client::Error> {
         self.custom.get_or_try_init(async || Ok(Kinds::of(&self.client.kinds("").await?))).await
     }
 
-    /// Returns the kind that a user means by a word.
+    /// Resolves a resource type name, such as `po` or `deployments`.
     pub async fn kind(&self, word: &str) -> Result<Kind, Failure> {
         let found = match Kind::of_word(word) {
             Some(kind) => Some(kind),
@@ -117,7 +117,7 @@ impl Context {
         found.ok_or_else(|| Failure::error(format!("the server doesn't have a resource type {word:?}")))
     }
 
-    /// Returns an object with the columns of its kind, if users have defined that.
+    /// Attaches the printer columns of the object's CRD, if it is a custom resource.
     pub fn adopted(&self, mut object: Object) -> Object {
         if let Some(kinds) = self.custom.get() {
             kinds.adopt(&mut object);
@@ -126,7 +126,7 @@ impl Context {
     }
 }
 
-/// Describes a cluster that is not one of Squall's. Its credentials stay with its client.
+/// Returns the entry for an external cluster. It has no credentials, because the client holds them.
 fn entry_of_other(config: &Kubeconfig, client: &Client) -> ClusterEntry {
     ClusterEntry {
         name: config.server().unwrap_or_default().to_owned(),
@@ -140,7 +140,7 @@ fn entry_of_other(config: &Kubeconfig, client: &Client) -> ClusterEntry {
     }
 }
 
-/// The first file and the content of the kubeconfig in use.
+/// Returns the path of the first kubeconfig file and the merged kubeconfig.
 pub fn kubeconfig(global: &Global) -> Result<(PathBuf, Kubeconfig), Failure> {
     let here = std::env::current_dir().map_err(anyhow::Error::from)?;
     let named = global.kubeconfig.as_deref();
@@ -152,23 +152,23 @@ pub fn kubeconfig(global: &Global) -> Result<(PathBuf, Kubeconfig), Failure> {
     Ok((path, config))
 }
 
-/// The one reason why there is no kubeconfig, with the name by which the user calls this program.
+/// Returns the error for a missing kubeconfig.
 fn no_cluster() -> Failure {
     Failure::error(format!(
-        "no cluster found: this folder and its parents have no .squall/kubeconfig; start a cluster with \"{} cluster \
-         up\", or name a kubeconfig with --kubeconfig or KUBECONFIG",
+        "no cluster found: no .squall/kubeconfig in this directory or its parents; start a cluster with \"{} cluster \
+         up\", or pass a kubeconfig with --kubeconfig or KUBECONFIG",
         own_name()
     ))
 }
 
-/// Returns the files that `KUBECONFIG` names.
+/// Returns the files listed in `KUBECONFIG`.
 fn from_environment() -> Vec<PathBuf> {
     let listed = std::env::var_os("KUBECONFIG").unwrap_or_default();
     std::env::split_paths(&listed).filter(|path| !path.as_os_str().is_empty()).collect()
 }
 
-/// Returns the folder of the cluster that a command works on: the named one; or the nearest, which all other verbs find
-/// too; or `.squall` in this folder, where there is none yet.
+/// Returns the directory of the cluster that a command works on: `--dir` if set, otherwise the nearest existing cluster
+/// directory, otherwise `.squall` in the working directory.
 pub fn cluster_folder(dir: &DirArgs) -> Result<PathBuf, Failure> {
     let here = std::env::current_dir().map_err(anyhow::Error::from)?;
     let default = Path::new(squall_client::FOLDER);
@@ -180,7 +180,7 @@ pub fn cluster_folder(dir: &DirArgs) -> Result<PathBuf, Failure> {
     })
 }
 
-/// Returns the file that `KUBECONFIG` names first, if it is not this cluster's.
+/// Returns the first file in `KUBECONFIG`, if it is not this cluster's kubeconfig.
 pub fn other_kubeconfig(cluster: &Cluster) -> Option<PathBuf> {
     let first = from_environment().into_iter().next();
     first.filter(|path| path.canonicalize().ok().as_deref() != Some(&cluster.kubeconfig()))

@@ -1,4 +1,4 @@
-//! Manifests from a web server on this machine.
+//! Downloads manifests from a web server on the local machine.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use tokio::net::TcpStream;
 use crate::failure::Failure;
 
 const PATIENCE: Duration = Duration::from_secs(10);
-/// Larger responses are refused.
+/// The maximum response size.
 const MAX_BYTES: usize = 8 << 20;
 
 /// Downloads the text at a URL. Only plain HTTP to this machine is allowed.
@@ -37,7 +37,7 @@ pub async fn text(url: &str) -> Result<String, Failure> {
 async fn ask(address: SocketAddr, uri: &Uri) -> anyhow::Result<String> {
     let stream = TokioIo::new(TcpStream::connect(address).await?);
     let (mut sender, connection) = hyper::client::conn::http1::handshake(stream).await?;
-    // The connection ends with the response, which also carries its errors.
+    // The connection task ends with the response. Connection errors surface through the response.
     tokio::spawn(connection);
     let path = uri.path_and_query().map_or("/", |path| path.as_str());
     let host = uri.authority().map_or("", |authority| authority.as_str());

@@ -1,4 +1,4 @@
-//! Failures of commands: messages in kubectl's words, and exit codes.
+//! Command failures: messages in kubectl's format, and exit codes.
 
 use squall_api::error::Reason;
 use squall_client::Error;
@@ -13,9 +13,9 @@ pub struct Failure {
     code: u8,
 }
 
-/// The exit code of a failure that sets no other.
+/// The default exit code of a failure.
 const FAILED: u8 = 1;
-/// The exit code of every wrong command line. 1 is an answer of some commands: a verdict, or that there is a difference.
+/// The exit code for invalid usage. It is not 1, because some commands use 1 for a failed verdict or a diff.
 pub const MISUSED: u8 = 2;
 
 impl Failure {
@@ -28,7 +28,7 @@ impl Failure {
         self.not_found
     }
 
-    /// The same failure with another exit code.
+    /// Sets the exit code.
     pub fn with_code(self, code: u8) -> Self {
         Self { code, ..self }
     }
@@ -48,23 +48,23 @@ impl Failure {
         Self::of(vec![text.into()])
     }
 
-    /// No message: the exit code is enough.
+    /// A failure with no message, only an exit code.
     pub fn silent() -> Self {
         Self::of(Vec::new())
     }
 
-    /// An API error while processing a file. `doing` is a word like `creating` or `applying`.
+    /// An API error while processing a file. `action` is a word like `creating` or `applying`.
     pub fn api_with_file(error: &Error, doing: &str, file: &str) -> Self {
         Self { texts: vec![text(error, Some((doing, file)))], not_found: error.is_not_found(), code: FAILED }
     }
 
-    /// An invalid command line. As in kubectl, a hint to the help follows.
+    /// A usage error. As in kubectl, it ends with a pointer to the help.
     pub fn usage(command: &str, text: impl std::fmt::Display) -> Self {
         Self::of(vec![format!("error: {text}\nSee '{} {command} -h' for help and examples", own_name())])
             .with_code(MISUSED)
     }
 
-    /// The same failure, and below it what may help.
+    /// Appends a hint below the messages.
     pub fn hinting(mut self, hint: String) -> Self {
         self.texts.push(hint);
         self

@@ -1,5 +1,4 @@
-//! Requests to stop: Ctrl-C, SIGTERM, a closed terminal. Listening begins before the command starts anything that it
-//! would have to stop again.
+//! Listens for Ctrl-C, SIGTERM and SIGHUP. A command starts listening before it starts anything that needs cleanup.
 
 use std::future::poll_fn;
 use std::task::Poll;
@@ -8,14 +7,14 @@ use tokio::signal::unix::{Signal, SignalKind, signal};
 
 use crate::failure::Failure;
 
-/// The signals that ask a command to stop.
+/// A listener for the signals that stop a command.
 pub struct Interruption {
     signals: [(&'static str, Signal); 3],
     has_come: bool,
 }
 
 impl Interruption {
-    /// Starts listening. From now on these signals do not end the process by themselves.
+    /// Starts listening. From now on, these signals no longer terminate the process by default.
     pub fn listen() -> Result<Self, Failure> {
         let listen = |kind| signal(kind).map_err(anyhow::Error::from);
         Ok(Self {
@@ -28,7 +27,7 @@ impl Interruption {
         })
     }
 
-    /// Whether `wait` has returned a signal.
+    /// Returns whether [`Self::wait`] has received a signal.
     pub const fn has_come(&self) -> bool {
         self.has_come
     }

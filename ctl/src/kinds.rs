@@ -1,5 +1,5 @@
-//! The kinds that users have defined, as the cluster knows them. They are asked for once, and only if a command names a
-//! kind that is not built in.
+//! The custom resource kinds of a cluster. They are fetched once, and only if a command names a kind that is not built
+//! in.
 
 use std::sync::Arc;
 
@@ -7,12 +7,12 @@ use squall_api::apiextensions::v1::CustomResourceDefinition;
 use squall_api::kinds::{Definition, Version};
 use squall_api::{Kind, Object};
 
-/// The kinds that users have defined.
+/// The custom resource kinds of a cluster.
 #[derive(Debug, Default)]
 pub struct Kinds(Vec<Definition>);
 
 impl Kinds {
-    /// Reads definitions. One that this program cannot read is as good as none.
+    /// Parses CRDs, skipping any that are invalid.
     pub fn of(definitions: &[CustomResourceDefinition]) -> Self {
         Self(definitions.iter().filter_map(|definition| Definition::of(definition, 0).ok()).collect())
     }
@@ -22,8 +22,7 @@ impl Kinds {
         &self.0
     }
 
-    /// Returns the kind that a user means by `crontab`, `ct`, `crontabs.stable.example.com` or
-    /// `crontabs.v1.stable.example.com`.
+    /// Resolves a type name such as `crontab`, `ct`, `crontabs.stable.example.com` or `crontabs.v1.stable.example.com`.
     pub fn of_word(&self, word: &str) -> Option<Kind> {
         Kind::of_word(word).or_else(|| {
             let word = word.to_ascii_lowercase();
@@ -62,7 +61,7 @@ impl Kinds {
         self.0.iter().filter(is_in).filter_map(|definition| best(definition.served())).collect()
     }
 
-    /// Returns the abbreviations of a kind, with commas between them.
+    /// Returns the comma-separated short names of a kind.
     pub fn short_names(&self, kind: Kind) -> String {
         let is_its = |definition: &&Definition| definition.served().any(|version| Kind::Custom(version.kind()) == kind);
         match self.0.iter().find(is_its) {
@@ -71,7 +70,7 @@ impl Kinds {
         }
     }
 
-    /// Gives an object of such a kind the columns of its version.
+    /// Attaches the printer columns of its CRD version to a custom resource.
     pub fn adopt(&self, object: &mut Object) {
         let kind = object.kind();
         if kind.is_custom() {
@@ -81,7 +80,7 @@ impl Kinds {
     }
 }
 
-/// Returns the kind in the best of these versions.
+/// Returns the kind of the preferred version among `versions`.
 fn best<'a>(versions: impl Iterator<Item = &'a Arc<Version>>) -> Option<Kind> {
     versions.max_by_key(|version| version.rank()).map(|version| Kind::Custom(version.kind()))
 }

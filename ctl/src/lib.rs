@@ -1,4 +1,4 @@
-//! The command line of a Squall cluster: the program `squall`, and `ctl` for scripts that call it so.
+//! The Squall CLI. It is installed as `squall`, and as `ctl` for scripts that use that name.
 
 mod cli;
 mod commands;
@@ -25,16 +25,17 @@ use clap::FromArgMatches;
 use cli::{Cli, Command};
 use tokio::runtime::Builder;
 
-/// Worker threads for the clients and recorders that run during a scenario.
+/// The number of worker threads for commands that run clients and recorders in the background.
 const LOOKING_ON: usize = 3;
 
-/// Does what the command line says. Messages name the program as the user has called it.
+/// Parses the command line and runs the command. Messages use the name by which the binary was invoked.
 #[must_use]
 pub fn main() -> ExitCode {
     if let Some(program) = std::env::args_os().next().as_deref().and_then(envtest::StandIn::called) {
         return program.main();
     }
-    // A place without a folder for temporary files may be a container with nothing else in it. Whoever needs it reports it.
+    // A minimal container may have no temporary directory. A failure is reported later by the code that needs the
+    // directory.
     drop(std::fs::create_dir_all(std::env::temp_dir()));
     let parsed = cli::command().try_get_matches().and_then(|matches| Cli::from_arg_matches(&matches));
     let cli = match parsed {
@@ -44,7 +45,8 @@ pub fn main() -> ExitCode {
             return output::report_usage(&cli::hinted(error, &words));
         }
     };
-    // Fault injection must not delay the clients and recorders, and looking at a cluster not the page.
+    // Use several threads so that fault injection does not delay clients and recorders, and polling the cluster does
+    // not delay the UI.
     let runtime = match cli.command {
         Command::Chaos(_) | Command::Ui(_) | Command::Watch(_) => {
             Builder::new_multi_thread().worker_threads(LOOKING_ON).enable_all().build()
@@ -61,7 +63,7 @@ pub fn main() -> ExitCode {
     }
 }
 
-/// Runs a command with traces, if they are on.
+/// Runs a command and exports its traces, if tracing is enabled.
 async fn traced(command: impl Future<Output = Result<(), failure::Failure>>) -> Result<(), failure::Failure> {
     let traces = squall_process::traces::begin("ctl");
     output::warnings(&traces.warnings);

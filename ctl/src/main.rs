@@ -1,10 +1,10 @@
-//! The process of `ctl`.
+//! The `ctl` binary.
 
 use std::process::ExitCode;
 
 use mimalloc::MiMalloc;
 
-/// A load generator must not be slower than what it measures.
+/// A fast allocator, so that the load generator is not the bottleneck in benchmarks.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 

@@ -1,4 +1,4 @@
-//! The manifests of a command: from files, folders, URLs on this machine and standard input.
+//! Reads a command's manifests from files, directories, local URLs and standard input.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -41,23 +41,23 @@ impl Document {
         ResourceRef::object(self.kind, &self.namespace, self.name())
     }
 
-    /// The document as a request carries it: undecoded, so that the server sees what the user wrote.
+    /// Returns the document for a request body. It is not decoded, so the server sees exactly what the user wrote.
     pub fn manifest(&self) -> Manifest {
         Manifest { encoding: Some(Encoding::Json(self.json.to_string().into())) }
     }
 }
 
-/// How much of a folder counts.
+/// How deep to search a directory.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Depth {
-    /// Only its own files.
+    /// Only the files directly in the directory.
     Folder,
-    /// The files of its subfolders too.
+    /// The files in all subdirectories too.
     Tree,
 }
 
 impl Depth {
-    /// Reads the flag `--recursive`.
+    /// Converts the value of `--recursive`.
     pub const fn of(recursive: bool) -> Self {
         if recursive { Self::Tree } else { Self::Folder }
     }
@@ -86,7 +86,7 @@ pub async fn read(
     Ok(documents)
 }
 
-/// Like `read`, for a command that needs at least one document. `verb` is the name of the command.
+/// Like [`read`], for a command that needs at least one document. `command` is the name of that command.
 pub async fn read_some(
     context: &Context,
     args: &ManifestArgs,
@@ -94,7 +94,7 @@ pub async fn read_some(
     failures: &mut Vec<Failure>,
 ) -> Result<Vec<Document>, Failure> {
     if args.filename.is_empty() {
-        return Err(Failure::error("must specify -f: a file, a folder, a URL or - for standard input"));
+        return Err(Failure::error("must specify -f: a file, a directory, a URL or - for standard input"));
     }
     let documents = read(context, &args.filename, Depth::of(args.recursive), failures).await?;
     if documents.is_empty() && failures.is_empty() {
@@ -103,7 +103,7 @@ pub async fn read_some(
     Ok(documents)
 }
 
-/// Decodes a manifest without the server, and so without defaults.
+/// Decodes a manifest on the client, without applying defaults.
 pub fn local(kind: Kind, json: Value) -> Result<Object, squall_client::Error> {
     Object::from_json(kind, json).map_err(|problem| squall_api::Error::bad_request(problem.to_string()).into())
 }
@@ -118,7 +118,8 @@ pub fn validation(text: &str) -> Result<&'static str, Failure> {
     }
 }
 
-/// Returns the paths of `-f a.yaml,b.yaml` and `-f '*.yaml'`. A file may have such letters in its name.
+/// Expands `-f a.yaml,b.yaml` and `-f '*.yaml'` to paths. An existing file whose name contains these characters is used
+/// as is.
 fn several(path: &Path) -> Vec<PathBuf> {
     match path.to_str() {
         Some(text) if text.contains(',') && !path.exists() => text.split(',').map(Path::new).flat_map(alike).collect(),
@@ -126,8 +127,7 @@ fn several(path: &Path) -> Vec<PathBuf> {
     }
 }
 
-/// Returns the files whose names are like the last part of a path, as a shell does: `*` and `?` stand for any letters. The
-/// path itself if there are none.
+/// Expands `*` and `?` in the last path component, as a shell does. Returns the path itself if nothing matches.
 fn alike(path: &Path) -> Vec<PathBuf> {
     let name = path.file_name().and_then(|name| name.to_str()).filter(|name| name.contains(['*', '?']));
     let Some(pattern) = name.filter(|_| !path.exists()) else { return vec![path.to_owned()] };
@@ -142,7 +142,7 @@ fn alike(path: &Path) -> Vec<PathBuf> {
 fn is_like(name: &str, pattern: &str) -> bool {
     let (name, pattern): (Vec<char>, Vec<char>) = (name.chars().collect(), pattern.chars().collect());
     let (mut at, mut next) = (0, 0);
-    // The last star, and where what follows it was tried.
+    // The position of the last `*` in the pattern, and the position in the name at which the rest was last tried.
     let mut star = None;
     while let Some(letter) = name.get(at) {
         match (pattern.get(next), star) {
@@ -164,7 +164,7 @@ fn is_like(name: &str, pattern: &str) -> bool {
     pattern.iter().skip(next).all(|letter| *letter == '*')
 }
 
-/// Reads the file at a path, or each file in a folder. Returns names and texts.
+/// Reads a file, or each manifest file in a directory. Returns the names and contents.
 pub async fn texts(path: &Path, depth: Depth) -> Result<Vec<(String, String)>, Failure> {
     let name = path.display().to_string();
     let unreadable = |error: std::io::Error| Failure::error(format!("reading {name}: {error}"));
@@ -186,7 +186,7 @@ pub async fn texts(path: &Path, depth: Depth) -> Result<Vec<(String, String)>, F
     paths.into_iter().map(|file| Ok((file.display().to_string(), files::text(&file).map_err(unreadable)?))).collect()
 }
 
-/// Collects the manifests in a folder.
+/// Collects the manifest files in a directory.
 fn collect(folder: &Path, depth: Depth, files: &mut Vec<PathBuf>) -> std::io::Result<()> {
     for entry in std::fs::read_dir(folder)? {
         let path = entry?.path();

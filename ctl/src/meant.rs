@@ -1,4 +1,4 @@
-//! Guesses what a user meant who named an object without its type, or a type that nobody knows.
+//! "Did you mean" hints for an object name without a type, or for a misspelled type.
 
 use squall_api::Kind;
 use squall_api::spelling::nearest;
@@ -7,7 +7,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::selection::{self, Namespaces};
 
-/// Adds the guess to the failure of a command whose words name nothing.
+/// Adds a hint to the failure of a command whose arguments select nothing.
 pub async fn hinted(context: &Context, failure: Failure, words: &[String]) -> Failure {
     let Some(first) = words.first().filter(|word| !word.contains(',')) else { return failure };
     let (word, is_alone) = match first.split_once('/') {
@@ -26,7 +26,7 @@ pub async fn hinted(context: &Context, failure: Failure, words: &[String]) -> Fa
     }
 }
 
-/// Returns the object with this name that has pods, or is looked at with them: `deployment/web`.
+/// Looks for a workload, Service or similar object with this name, and returns it in the form `deployment/web`.
 pub async fn named(context: &Context, name: &str) -> Option<String> {
     for kind in squall_why::by_name().chain([Kind::Service]) {
         let namespace = selection::namespace_of(kind, context, Namespaces::Current);
@@ -39,7 +39,7 @@ pub async fn named(context: &Context, name: &str) -> Option<String> {
 
 fn types() -> impl Iterator<Item = &'static str> {
     Kind::all_stored().map(Kind::info).flat_map(|info| {
-        // Those of three letters are near to everything.
+        // Names of three letters or fewer are within edit distance of almost anything.
         let short = info.short_names.iter().copied().filter(|name| name.len() > 3);
         [info.plural, info.singular].into_iter().chain(short)
     })

@@ -1,4 +1,4 @@
-//! Changes one object: reads it, changes it, and writes it with the version that was read. Retries after a conflict.
+//! Read-modify-write of one object, with retries after a conflict.
 
 use squall_api::core::v1::PodSpec;
 use squall_api::error::Reason;
@@ -12,17 +12,17 @@ use crate::failure::Failure;
 use crate::output::{named, warnings};
 use crate::selection;
 
-/// The fate of a value that the object already has, where the user wants another one.
+/// What to do when an object already has a different value for a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Existing {
-    /// The command fails.
+    /// Keep the value and fail.
     Kept,
-    /// The new value takes its place.
+    /// Overwrite the value.
     Replaced,
 }
 
 impl Existing {
-    /// Reads the flag `--overwrite`.
+    /// Converts the value of `--overwrite`.
     pub const fn of(overwrite: bool) -> Self {
         if overwrite { Self::Replaced } else { Self::Kept }
     }
@@ -31,8 +31,8 @@ impl Existing {
 /// Number of attempts before a conflict is reported.
 pub const ATTEMPTS: usize = 5;
 
-/// The options of a write. With `--dry-run=client` they ask for a server dry run, in case a command sends the write
-/// after all.
+/// Returns the options for a write. With `--dry-run=client`, they request a server dry run, in case a command sends the
+/// write anyway.
 pub fn write_options(dry_run: DryRun, field_manager: Option<&str>) -> WriteOptions {
     WriteOptions {
         dry_run: dry_run != DryRun::None,
@@ -82,7 +82,7 @@ pub fn pod_template(object: &mut Object) -> Option<&mut squall_api::core::v1::Po
     }
 }
 
-/// Changes the specification of an object's pods, whichever kind it is of. Returns whether anything has changed.
+/// Applies `change` to the pod spec of an object of any kind. Returns whether the spec changed.
 pub fn change_pod_spec(
     object: &mut Object,
     change: impl FnOnce(&mut PodSpec) -> Result<(), Failure>,
@@ -99,7 +99,7 @@ pub fn change_pod_spec(
     Ok(*spec != before)
 }
 
-/// Changes the specification in the template of a kind without types, such as a StatefulSet.
+/// Applies `change` to the pod spec in the template of a schema-defined kind, such as a StatefulSet.
 fn change_kept_spec(
     object: &mut KeptObject,
     change: impl FnOnce(&mut PodSpec) -> Result<(), Failure>,

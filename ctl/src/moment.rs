@@ -1,4 +1,4 @@
-//! A moment of the cluster's past that a user names: a revision, a time, or how long ago.
+//! Resolves `--at` to a point in the cluster's history. The value is a revision, a time, or a duration ago.
 
 use jiff::{SignedDuration, Timestamp};
 use squall_client::Client;
@@ -6,7 +6,7 @@ use squall_process::journal::Step;
 
 use crate::failure::Failure;
 
-/// A revision, and when it was made.
+/// A revision and the time at which it was written.
 #[derive(Debug, Clone, Copy)]
 pub struct Moment {
     pub revision: u64,
@@ -20,7 +20,7 @@ enum Wanted {
 
 fn parse(text: &str, now: Timestamp) -> Option<Wanted> {
     if let Ok(revision) = text.parse() {
-        // The store begins with 1.
+        // Revisions start at 1.
         return Some(Wanted::Revision(revision)).filter(|_| revision > 0);
     }
     if let Ok(time) = text.parse() {
@@ -30,10 +30,10 @@ fn parse(text: &str, now: Timestamp) -> Option<Wanted> {
     now.checked_sub(ago).ok().map(Wanted::Time)
 }
 
-/// Finds a moment in the cluster's journal.
+/// Resolves `text` using the cluster's journal.
 pub async fn find(client: &Client, text: &str) -> Result<Moment, Failure> {
     let unclear = || {
-        Failure::error(format!("invalid moment {text:?}: use a revision, a time (RFC 3339), or how long ago, like 30s"))
+        Failure::error(format!("invalid --at value {text:?}: use a revision, a time (RFC 3339), or a duration ago, like 30s"))
     };
     let wanted = parse(text, Timestamp::now()).ok_or_else(unclear)?;
     let mut journal = client.journal(if let Wanted::Revision(revision) = wanted { revision } else { 0 }, false);
@@ -44,21 +44,21 @@ pub async fn find(client: &Client, text: &str) -> Result<Moment, Failure> {
         let found = Moment { revision: change.revision, time };
         match wanted {
             Wanted::Revision(revision) if change.revision >= revision => return Ok(Moment { revision, time }),
-            // Clocks of apiservers may differ a little: the last revision up to then counts.
+            // The clocks of apiservers can differ slightly. Use the last revision before the first one that is too new.
             Wanted::Time(wanted) if time > wanted => break,
             _ => last = Some(found),
         }
     }
     match (wanted, last) {
-        // A file of the journal begins with it, and nothing has changed since.
+        // A journal file starts at this revision, and nothing has changed since.
         (Wanted::Revision(revision), _) if journal.player().revision() == Some(revision) => {
             Ok(Moment { revision, time: Timestamp::now() })
         }
         (Wanted::Time(_), Some(last)) => Ok(last),
         (Wanted::Revision(revision), last) => {
             let newest = last.map_or(0, |last| last.revision);
-            Err(Failure::error(format!("revision {revision} is not there yet: the latest is {newest}")))
+            Err(Failure::error(format!("revision {revision} does not exist yet: the latest is {newest}")))
         }
-        (Wanted::Time(_), None) => Err(Failure::error(format!("the journal begins after {text}"))),
+        (Wanted::Time(_), None) => Err(Failure::error(format!("the journal starts after {text}"))),
     }
 }

@@ -10,11 +10,11 @@ use squall_client::{Error, Exchange, Observer, Sent};
 
 use crate::output::line_error;
 
-/// From this level on, one line for each request.
+/// The minimum verbosity for logging one line per request.
 const REQUESTS: u8 = 6;
-/// From this level on, the bodies of requests and responses, truncated.
+/// The minimum verbosity for logging truncated request and response bodies.
 const BODIES: u8 = 8;
-/// From this level on, full bodies.
+/// The minimum verbosity for logging full bodies.
 const WHOLE_BODIES: u8 = 9;
 /// At level 8, bodies are truncated to this many bytes, as in kubectl.
 const CUT: usize = 1_024;
@@ -98,7 +98,7 @@ fn cut(verbosity: u8, text: String) -> String {
     format!("{} [truncated {} chars]", &text[..end], text.len() - end)
 }
 
-/// Prints a line in klog's format: level, date, time, process, place.
+/// Prints a line in klog's format: level, date, time, PID and source location.
 fn print(place: &str, text: &str) {
     let now = Timestamp::now().to_zoned_datetime(TimeZone::system());
     let stamp = now.strftime("%m%d %H:%M:%S%.6f");

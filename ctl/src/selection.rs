@@ -14,7 +14,7 @@ use crate::kinds::Kinds;
 use crate::manifests::{self, Depth};
 use crate::meant;
 
-/// The types with which `squall get all` begins. Others that are in it follow.
+/// The first types that `squall get all` lists. The other types in the `all` category follow.
 const ALL: [Kind; 5] = [Kind::Pod, Kind::ReplicationController, Kind::Service, Kind::Deployment, Kind::ReplicaSet];
 
 /// Returns the types of `squall get all`.
@@ -23,7 +23,7 @@ fn all(known: &Kinds) -> Vec<Kind> {
     ALL.into_iter().chain(others).chain(known.in_category("all")).collect()
 }
 
-/// One type, with names or without.
+/// One resource type, with optional object names.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Target {
     pub kind: Kind,
@@ -31,7 +31,7 @@ pub struct Target {
     pub names: Vec<String>,
 }
 
-/// Whether a command names kinds that may be users' own.
+/// Returns whether the arguments name a type that is not built in.
 fn may_be_custom(words: &[String]) -> bool {
     let is_slashed = words.iter().any(|word| word.contains('/'));
     let kinds = words.iter().take(if is_slashed { usize::MAX } else { 1 });
@@ -41,7 +41,7 @@ fn may_be_custom(words: &[String]) -> bool {
         .any(|word| Kind::of_word(word).is_none())
 }
 
-/// Parses the words of a command. The failure says what may have been meant.
+/// Parses resource arguments. The error includes a "did you mean" hint.
 pub async fn parse(context: &Context, words: &[String]) -> Result<Vec<Target>, Failure> {
     match targets(context, words).await {
         Err(failure) => Err(meant::hinted(context, failure, words).await),
@@ -49,7 +49,7 @@ pub async fn parse(context: &Context, words: &[String]) -> Result<Vec<Target>, F
     }
 }
 
-/// Parses the words of a command that knows what to do with others.
+/// Like [`parse`], but without a hint, for commands that handle invalid arguments themselves.
 pub async fn targets(context: &Context, words: &[String]) -> Result<Vec<Target>, Failure> {
     if may_be_custom(words) { parse_with(context.kinds().await?, words) } else { parse_with(&Kinds::default(), words) }
 }
@@ -58,7 +58,7 @@ fn kind(kinds: &Kinds, word: &str) -> Result<Kind, Failure> {
     kinds.of_word(word).ok_or_else(|| Failure::error(format!("the server doesn't have a resource type {word:?}")))
 }
 
-/// Parses the words of a command, when these kinds are defined.
+/// Parses resource arguments, given the known custom kinds.
 fn parse_with(known: &Kinds, words: &[String]) -> Result<Vec<Target>, Failure> {
     let Some((first, rest)) = words.split_first() else {
         return Err(no_type());
@@ -102,7 +102,7 @@ fn with_slash(known: &Kinds, word: &str) -> Result<Target, Failure> {
     }
 }
 
-/// Parses words, each of which must name an object.
+/// Like [`parse`], but every type must come with an object name.
 pub async fn parse_named(context: &Context, words: &[String]) -> Result<Vec<Target>, Failure> {
     named(parse(context, words).await?)
 }
@@ -114,23 +114,23 @@ fn named(targets: Vec<Target>) -> Result<Vec<Target>, Failure> {
     Ok(targets)
 }
 
-/// The namespaces that a command looks at.
+/// The namespaces that a command searches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Namespaces {
-    /// The one of the context.
+    /// The namespace of the context.
     Current,
-    /// All of them.
+    /// All namespaces.
     All,
 }
 
 impl Namespaces {
-    /// Reads the flag `--all-namespaces`.
+    /// Converts the value of `--all-namespaces`.
     pub const fn of(all_namespaces: bool) -> Self {
         if all_namespaces { Self::All } else { Self::Current }
     }
 }
 
-/// The namespace of objects of a kind; empty for cluster-scoped kinds, and for all namespaces.
+/// Returns the namespace in which to look for `kind`. It is empty for cluster-scoped kinds and for all namespaces.
 pub fn namespace_of(kind: Kind, context: &Context, namespaces: Namespaces) -> String {
     match namespaces {
         Namespaces::Current if kind.info().is_namespaced() => context.namespace.clone(),
@@ -138,20 +138,20 @@ pub fn namespace_of(kind: Kind, context: &Context, namespaces: Namespaces) -> St
     }
 }
 
-/// A selection of objects by words, labels, fields or files.
+/// A selection of objects by arguments, labels, fields or files.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Wanted<'a> {
     pub what: &'a [String],
     pub files: Option<&'a FileArgs>,
     pub selector: Option<&'a str>,
     pub field_selector: Option<&'a str>,
-    /// Whether a type without a name stands for all its objects.
+    /// Whether a type without a name selects all objects of that type.
     pub all: bool,
     pub all_namespaces: bool,
 }
 
 impl<'a> Wanted<'a> {
-    /// Selects by words and flags, or by files.
+    /// Builds a query from the selection and file flags.
     pub fn of(select: &'a SelectArgs, files: &'a FileArgs) -> Self {
         Self {
             what: &select.what,
@@ -215,7 +215,7 @@ pub async fn choose(
     Ok(chosen)
 }
 
-/// Fetches the chosen objects. API errors, like missing objects, are added to `failures`.
+/// Fetches the selected objects. API errors, such as a missing object, are added to `failures`.
 pub async fn fetch_chosen(
     context: &Context,
     chosen: Vec<Chosen>,
@@ -241,7 +241,7 @@ async fn found(
     Ok(objects)
 }
 
-/// Parses `app=kubia,tier=web`, which some places take for labels and others for a selector.
+/// Parses `app=kubia,tier=web`, which callers use either as labels or as a selector.
 pub fn labels(text: &str) -> Result<BTreeMap<String, String>, Failure> {
     Selector::parse(text).map_err(Failure::error)?;
     let pairs = text.split(',').map(|pair| match pair.trim().split_once('=') {
@@ -290,7 +290,7 @@ pub async fn list(
     listed.map(|(_, objects)| adopted(objects)).map_err(|error| unable(kind, labels, fields, error))
 }
 
-/// kubectl: when the server refuses the selectors of a list, the message shows them.
+/// Converts a list error. As in kubectl, if the server rejects the selectors, the message includes them.
 fn unable(kind: Kind, labels: &str, fields: &str, error: squall_client::Error) -> Failure {
     let squall_client::Error::Api(api) = &error else { return error.into() };
     if !api.is(Reason::BadRequest) {

@@ -1,5 +1,7 @@
-//! Squall as one program. It is the command line, or the server by whose name it is called: `squall apiserver serve` is
-//! the program `apiserver`, and so is a link to it with that name.
+//! The multi-call `squall` binary, which contains the CLI and every server.
+//!
+//! It runs a server if it is invoked by that server's name, for example through a symlink named `apiserver`, or if the
+//! name is its first argument, as in `squall apiserver serve`. Otherwise it runs the CLI.
 
 use std::ffi::OsStr;
 use std::io::Write;
@@ -10,7 +12,7 @@ use std::process::{Command, ExitCode};
 use mimalloc::MiMalloc;
 use squall_cluster::Programs;
 
-/// With glibc's allocator, a busy server spent more than a quarter of its time in it.
+/// With glibc's allocator, a busy server spent more than a quarter of its time allocating.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
@@ -29,7 +31,7 @@ fn main() -> ExitCode {
     }
 }
 
-/// Returns the program of this name.
+/// Returns the entry point of the binary with this name.
 fn program(name: Option<&OsStr>) -> Option<Main> {
     match name?.to_str()? {
         "ctl" => Some(squall_ctl::main),
@@ -41,7 +43,7 @@ fn program(name: Option<&OsStr>) -> Option<Main> {
     }
 }
 
-/// Starts over in this process under another name, by which `ps` and the cluster know it. Returns only if that fails.
+/// Re-executes this binary under another name, so that `ps` and the cluster can identify it. Returns only on failure.
 fn become_program(name: &OsStr, words: std::env::ArgsOs) -> ExitCode {
     let failed = match std::env::current_exe() {
         Ok(own) => Command::new(own).arg0(name).args(words).exec(),

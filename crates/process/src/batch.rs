@@ -1,5 +1,5 @@
-//! Batches: what waits at the same time travels together, because a request or an entry of a log costs more than most of
-//! what is in it.
+//! Groups items that are ready at the same time into batches, because the overhead of a request or log entry usually
+//! exceeds the cost of its contents.
 
 use std::sync::Arc;
 
@@ -7,26 +7,26 @@ use futures_util::future::join_all;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 
-/// The most that a batch of several items holds. A longer item travels alone.
+/// The limits of a batch. An item larger than the byte limit is sent alone.
 #[derive(Debug, Clone, Copy)]
 pub struct Bounds {
-    /// Number of items.
+    /// The maximum number of items.
     pub items: usize,
-    /// Length of all items in bytes.
+    /// The maximum total size of the items, in bytes.
     pub bytes: usize,
 }
 
-/// An item whose caller waits for an answer.
+/// An item whose caller is waiting for a response.
 #[derive(Debug)]
 pub struct Pending<I, A> {
     /// The item.
     pub item: I,
     bytes: usize,
-    /// Takes the answer. The caller may have given up.
+    /// The channel for the response. The caller may have been cancelled.
     pub answer: oneshot::Sender<A>,
 }
 
-/// Collects items on their way to one place.
+/// Collects items for one destination into batches.
 #[derive(Debug)]
 pub struct Batcher<I, A> {
     bounds: Bounds,
@@ -34,14 +34,14 @@ pub struct Batcher<I, A> {
 }
 
 impl<I: Send + 'static, A: Send + 'static> Batcher<I, A> {
-    /// Creates a batcher without items.
+    /// Creates an empty batcher.
     #[must_use]
     pub fn new(bounds: Bounds) -> Arc<Self> {
         Arc::new(Self { bounds, pending: Mutex::default() })
     }
 
-    /// Sends an item of this length with the others that are ready at the same time, and returns its answer. The first
-    /// of them decides how to `send`. Returns `None` if the item was dropped without an answer.
+    /// Sends an item of size `bytes` together with the other items that are ready, and returns its response. The `send`
+    /// function of the first item is used for all. Returns `None` if the item was dropped without a response.
     pub async fn submit<S>(
         self: &Arc<Self>,
         item: I,
@@ -59,9 +59,9 @@ impl<I: Send + 'static, A: Send + 'static> Batcher<I, A> {
         };
         if is_first {
             let batcher = self.clone();
-            // A task of its own: a caller that gives up does not take the items of others with it.
+            // Send from a separate task, so that cancelling this caller does not drop the other items.
             tokio::spawn(async move {
-                // Tasks that are ready go first, and their items join.
+                // Yield so that other ready tasks can add their items.
                 tokio::task::yield_now().await;
                 let pending = std::mem::take(&mut *batcher.pending.lock());
                 join_all(split(pending, batcher.bounds).into_iter().map(send)).await;
@@ -113,7 +113,7 @@ mod tests {
             batcher.submit(item, 1, |batch| async move {
                 let count = batch.len();
                 for pending in batch {
-                    // The third is dropped without an answer.
+                    // The third item is dropped without a response.
                     if pending.item != 2 {
                         pending.answer.send((pending.item, count)).unwrap();
                     }
@@ -122,6 +122,6 @@ mod tests {
         };
         let answers = join_all((0..3).map(submit)).await;
         assert_eq!(answers, [Some((0, 3)), Some((1, 3)), None]);
-        assert_eq!(submit(7).await, Some((7, 1)), "the next one begins a new batch");
+        assert_eq!(submit(7).await, Some((7, 1)), "the next item starts a new batch");
     }
 }

@@ -1,47 +1,47 @@
-//! Ports that ordinary users may not listen on. Another port carries them.
+//! Fallback ports for privileged ports, which unprivileged users cannot listen on.
 
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 
 use tokio::net::TcpStream;
 
-/// The first port that everybody may listen on (Linux: `ip_unprivileged_port_start`).
+/// The first unprivileged port (`ip_unprivileged_port_start` on Linux).
 const FIRST_FREE: u16 = 1_024;
-/// How far away the port is that carries another one: 80 is at 40080.
+/// The offset of a fallback port: 80 becomes 40080.
 const DISTANCE: u16 = 40_000;
 
-/// Returns the address that carries another one whose port ordinary users may not listen on.
+/// Returns the fallback for an address with a privileged port, or `None` for any other port.
 #[must_use]
 pub fn carrier(address: SocketAddr) -> Option<SocketAddr> {
     let port = address.port();
     (1..FIRST_FREE).contains(&port).then(|| SocketAddr::new(address.ip(), port.saturating_add(DISTANCE)))
 }
 
-/// Whether this user may not listen on an address.
+/// Returns whether this user is not permitted to listen on `address`.
 #[must_use]
 pub fn is_forbidden(address: SocketAddr) -> bool {
     TcpListener::bind(address).is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied)
 }
 
-/// Says that an ordinary user may not listen on an address, and which one serves in its place.
+/// Returns a message that says that `address` is served at `fallback` instead.
 #[must_use]
 pub fn refused(address: SocketAddr, carrier: SocketAddr) -> String {
     let port = address.port();
     format!("Ordinary users may not listen on port {port}: {address} is served at {carrier}")
 }
 
-/// Connects to an address, or to the one that carries it.
+/// Connects to `address`, or to its fallback if the connection is refused.
 ///
 /// # Errors
-/// If nothing listens at either.
+/// If nothing listens at either address.
 pub async fn connect(address: SocketAddr) -> io::Result<TcpStream> {
     connect_by(address, TcpStream::connect).await
 }
 
-/// Does the same with a caller's own way to connect.
+/// Like [`connect`], with a custom connect function.
 ///
 /// # Errors
-/// Likewise.
+/// If nothing listens at either address.
 pub async fn connect_by<F>(address: SocketAddr, connect: impl Fn(SocketAddr) -> F) -> io::Result<TcpStream>
 where
     F: Future<Output = io::Result<TcpStream>>,
@@ -59,7 +59,7 @@ mod tests {
     #[tokio::test]
     async fn a_port_of_the_privileged_is_found_at_its_carrier() {
         let address = SocketAddr::from(([127, 0, 0, 77], 81));
-        assert!(connect(address).await.is_err(), "nobody listens");
+        assert!(connect(address).await.is_err(), "nothing is listening");
         let carrier = carrier(address).unwrap();
         assert_eq!(carrier.to_string(), "127.0.0.77:40081");
         let listener = tokio::net::TcpListener::bind(carrier).await.unwrap();

@@ -86,7 +86,7 @@ mod tests {
             say_connected(&mut first).await.unwrap();
             first.write_all(b"hello").await.unwrap();
             drop(first);
-            // The second connection is closed without an answer.
+            // The second connection is closed without a confirmation.
             destination(&mut listener.accept().await.unwrap().0).await.unwrap();
             asked
         });

@@ -1,7 +1,7 @@
-//! What every long-running process of a cluster has: the frame around `main`, its flags, tracing, signals, TLS and the
-//! identity of callers, connections to nodes, batches, timing, the journal, and the faults that can be injected into it.
+//! The infrastructure shared by every long-running process of a cluster: process startup, flags, tracing, signals, TLS
+//! and caller identity, connections to nodes, batching, timing, the journal, and fault injection.
 
-// This crate reads numbers from outside. Tests may count on their own.
+// This crate does arithmetic on untrusted numbers. Tests are exempt from the lint.
 #![cfg_attr(not(test), warn(clippy::arithmetic_side_effects))]
 
 pub mod batch;

@@ -1,5 +1,7 @@
-//! Huge pages make a large process faster and a small one larger: an idle apiserver has 39 MiB without them and 66 with.
-//! So a process gets them when it has grown.
+//! Enables transparent huge pages only after the process has grown.
+//!
+//! Huge pages make a large process faster, but a small process larger: an idle apiserver uses 39 MiB without them and
+//! 66 MiB with them.
 
 use std::fs;
 use std::time::Duration;
@@ -7,18 +9,18 @@ use std::time::Duration;
 use rustix::param::page_size;
 use rustix::thread::disable_transparent_huge_pages;
 
-/// The resident memory from which on a process has huge pages, in bytes.
+/// The resident memory at which huge pages are enabled, in bytes.
 const LARGE: usize = 96 << 20;
-/// The interval between two looks at the size.
+/// The interval between checks of the resident memory.
 const LOOK: Duration = Duration::from_secs(4);
 
-/// Keeps this process small. To be called before it has much memory.
+/// Disables huge pages. Call this before the process allocates much memory.
 pub fn begin_small() {
-    // Without the system's support, nothing is lost but memory.
+    // If the system does not support this, the process only uses more memory.
     disable_transparent_huge_pages(true).unwrap_or_default();
 }
 
-/// Allows huge pages once the process is large.
+/// Enables huge pages once the process is large.
 pub async fn grow() {
     while resident().is_some_and(|bytes| bytes < LARGE) {
         tokio::time::sleep(LOOK).await;
@@ -26,7 +28,7 @@ pub async fn grow() {
     disable_transparent_huge_pages(false).unwrap_or_default();
 }
 
-/// Returns the resident memory of this process, in bytes; `None` where the system does not say.
+/// Returns the resident memory of this process in bytes, or `None` if the system does not report it.
 fn resident() -> Option<usize> {
     let pages: usize = fs::read_to_string("/proc/self/statm").ok()?.split(' ').nth(1)?.parse().ok()?;
     pages.checked_mul(page_size())

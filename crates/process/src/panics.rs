@@ -1,8 +1,9 @@
-//! The end of a process whose code panics, and the exception: a request whose handler panics does not take down the
-//! process, because its sender may repeat it elsewhere. That holds for its answer too, which may take long.
+//! Aborts the process on a panic, except in request handlers.
 //!
-//! Everything else that panics leaves its state unknown: a store that has applied half of an entry, a controller that no
-//! longer listens. Such a process ends at once, and its launcher or its user sees why.
+//! A panic in a request handler, or while streaming its response, does not abort the process, because the client could
+//! repeat the request on other members and crash them too. Any other panic leaves the process in an unknown state, such
+//! as a store with half an entry applied or a controller that has stopped. The process then aborts immediately, so that
+//! its launcher or user sees the cause.
 
 use std::any::Any;
 use std::cell::Cell;
@@ -15,7 +16,7 @@ thread_local! {
     static IS_GUARDED: Cell<bool> = const { Cell::new(false) };
 }
 
-/// Ends the process after the message of a panic, except in a [`Guarded`] future.
+/// Installs a hook that prints the panic message and aborts, except inside a [`Guarded`] future.
 pub(crate) fn end_the_process() {
     let message = take_hook();
     set_hook(Box::new(move |panic| {
@@ -26,10 +27,10 @@ pub(crate) fn end_the_process() {
     }));
 }
 
-/// Runs something that may panic without ending the process. Returns the message of the panic.
+/// Runs a function, catching a panic instead of aborting the process.
 ///
 /// # Errors
-/// If it panics.
+/// The panic message, if the function panics.
 pub fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     let before = IS_GUARDED.replace(true);
     let done = catch_unwind(AssertUnwindSafe(run));
@@ -37,7 +38,7 @@ pub fn guarded<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     done.map_err(|panic| text(panic.as_ref()))
 }
 
-/// A future that may panic without ending the process.
+/// A future whose panics are caught instead of aborting the process.
 pub struct Guarded<F>(Pin<Box<F>>);
 
 impl<F: Future> Guarded<F> {
@@ -71,8 +72,8 @@ mod tests {
     #[tokio::test]
     async fn a_guarded_future_reports_its_panic_and_the_next_one_runs() {
         let place = 3;
-        let broken = Guarded::new(async { if place == 3 { panic!("no place {place}") } else { place } });
-        assert_eq!(broken.await, Err("no place 3".to_owned()));
+        let broken = Guarded::new(async { if place == 3 { panic!("no index {place}") } else { place } });
+        assert_eq!(broken.await, Err("no index 3".to_owned()));
         assert!(!IS_GUARDED.get());
         assert_eq!(Guarded::new(async { 7 }).await, Ok(7));
     }

@@ -1,4 +1,4 @@
-//! The frame of a process: logs to standard error, one thread by default, graceful shutdown on a signal.
+//! Runs a server process: logging to stderr, a single-threaded runtime by default, and graceful shutdown on a signal.
 
 use std::future::Future;
 use std::io::Write;
@@ -21,11 +21,11 @@ use tracing_subscriber::prelude::*;
 
 /// The timeout of a graceful shutdown.
 const DRAIN: Duration = Duration::from_secs(4);
-/// The log filter of a process without one.
+/// The default log filter.
 const LOG: &str = "info,openraft=warn";
 
-/// The work of a process. The library that defines it boxes it, so that the work is compiled there: a program that
-/// polled the bare future would compile all of it a second time.
+/// The main future of a process. The library boxes it so that it is compiled there; a binary that polled the unboxed
+/// future would compile all of it again.
 pub type Work = Pin<Box<dyn Future<Output = anyhow::Result<()>>>>;
 
 /// Runs `work` until it returns or a signal arrives. On a signal, the token that `work` receives is cancelled: it
@@ -34,7 +34,7 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
     panics::end_the_process();
     pages::begin_small();
     if let Err(error) = log_to_stderr(flags.log.as_deref().unwrap_or(LOG)) {
-        // There is no log to report it in.
+        // Logging is not set up, so write to stderr directly.
         drop(writeln!(std::io::stderr(), "{error:#}"));
         return ExitCode::from(2);
     }
@@ -76,7 +76,7 @@ pub fn run(flags: &ProcessFlags, work: impl FnOnce(CancellationToken) -> Work) -
     }
 }
 
-/// Runs several pieces of work until one ends. Unlike in `select!`, only the piece that was woken is polled.
+/// Runs several futures until the first completes. Unlike `select!`, this polls only the future that was woken.
 pub async fn first_of<T>(all: Vec<BoxFuture<'_, T>>) -> T {
     match FuturesUnordered::from_iter(all).next().await {
         Some(ended) => ended,
@@ -84,7 +84,7 @@ pub async fn first_of<T>(all: Vec<BoxFuture<'_, T>>) -> T {
     }
 }
 
-/// Starts the log. The filter is a list of levels, of everything or of a module: `info,openraft=warn`.
+/// Starts logging. The filter is a list of global or per-module levels, like `info,openraft=warn`.
 fn log_to_stderr(filter: &str) -> anyhow::Result<()> {
     let filter: Targets = filter.parse().with_context(|| format!("--log {filter:?} is not a list like {LOG:?}"))?;
     let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).with_ansi(false);
@@ -92,15 +92,15 @@ fn log_to_stderr(filter: &str) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Makes a write beyond the file size limit (`ulimit -f`) fail like on a full disk instead of killing the process: once
-/// tokio handles the signal, it is not fatal.
+/// Handles SIGXFSZ, so that a write beyond the file size limit (`ulimit -f`) fails like on a full disk instead of
+/// killing the process.
 fn files_may_be_limited() -> anyhow::Result<()> {
     drop(signal(SignalKind::from_raw(rustix::process::Signal::XFSZ.as_raw()))?);
     Ok(())
 }
 
-/// Raises the limit of open files to the maximum that the administrator allows. Each connection is a file, and the
-/// usual limit is 1,024.
+/// Raises the soft limit on open files to the hard limit. Each connection needs a descriptor, and the usual soft limit
+/// is 1,024.
 fn open_as_many_files_as_allowed() -> anyhow::Result<()> {
     use rustix::process::{Resource, getrlimit, setrlimit};
     let mut limit = getrlimit(Resource::Nofile);
@@ -108,14 +108,14 @@ fn open_as_many_files_as_allowed() -> anyhow::Result<()> {
     Ok(setrlimit(Resource::Nofile, limit)?)
 }
 
-/// Raises the limit of open files to what a process needs, if the system lets it. Returns the limit.
+/// Tries to raise the hard limit on open files to `needed`. Returns the resulting limit.
 pub fn ask_for_files(needed: u64) -> u64 {
     use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
     let allowed = getrlimit(Resource::Nofile).maximum.unwrap_or(u64::MAX);
     if allowed >= needed {
         return allowed;
     }
-    // Only an administrator may do that.
+    // Raising the hard limit requires privileges.
     let asked = setrlimit(Resource::Nofile, Rlimit { current: Some(needed), maximum: Some(needed) });
     asked.map_or(allowed, |()| needed)
 }

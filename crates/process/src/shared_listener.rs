@@ -1,9 +1,11 @@
-//! A listening socket that several processes have in common. The kernel gives each connection to one that accepts it, so
-//! they are a single address to their clients, as behind a load balancer with health checks: a process that has died or is
-//! frozen accepts nothing, and one that is not healthy leaves connections to the others.
+//! A listening socket that is shared by several processes.
 //!
-//! The first process opens the socket. Each later one gets it from those that have it, over a Unix socket that they share
-//! in the same way.
+//! The kernel gives each connection to a process that accepts it. To clients, the processes look like one address
+//! behind a load balancer with health checks: a dead or frozen process accepts nothing, and an unhealthy process leaves
+//! connections to the others.
+//!
+//! The first process opens the socket. Each later process receives it from the others over a Unix socket, which is
+//! shared in the same way.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSlice, IoSliceMut};
@@ -24,19 +26,20 @@ use rustix::net::{
 use tokio::io::Interest;
 use tokio::net::{TcpListener, TcpStream, UnixListener, UnixStream};
 
-/// The pause between two attempts to get the socket, and after a failed accept.
+/// The delay between attempts to get the socket, and after a failed accept.
 const RETRY: Duration = Duration::from_millis(20);
-/// How long another process may take to hand the socket over.
+/// How long to wait for another process to hand over the socket.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// After so many attempts, the log says why there is no socket.
+/// The number of failed attempts after which a warning is logged.
 const PATIENT_ATTEMPTS: usize = 100;
-/// How long a process that is not healthy leaves a connection to the others.
+/// How long an unhealthy process leaves a connection for the others to accept.
 const DEFERENCE: Duration = Duration::from_millis(100);
 
-/// Accepts connections to an address that this process shares with all that name the same one. `handover` is the path of
-/// the Unix socket over which they pass it on; whoever may open that may listen.
+/// Accepts connections on an address that is shared with other processes. `handover` is the path of the Unix socket
+/// over which they pass the listener; any process that can open it can listen.
 ///
-/// A process that is not healthy takes only the connections that nobody else wants: its answer says what is wrong.
+/// An unhealthy process accepts only the connections that no other process takes, so that its response can report the
+/// problem.
 pub fn accepted_with_others(
     address: SocketAddr,
     handover: PathBuf,
@@ -55,12 +58,12 @@ pub fn accepted_with_others(
 
 struct SharedListener {
     listener: TcpListener,
-    /// The path at which other processes ask for both sockets.
+    /// The socket on which other processes request both sockets.
     handover: UnixListener,
 }
 
 impl SharedListener {
-    /// Opens the sockets, or gets them from a process that has them. Tries until it has them.
+    /// Opens the sockets, or receives them from a process that has them. Retries until it succeeds.
     async fn join(address: SocketAddr, handover: &Path) -> Self {
         for attempt in 1_usize.. {
             let opened = match Self::open(address, handover) {
@@ -79,10 +82,10 @@ impl SharedListener {
         std::future::pending().await
     }
 
-    /// Opens the sockets, which fails if a living process has them.
+    /// Opens the sockets. Fails if a running process already has them.
     fn open(address: SocketAddr, handover: &Path) -> io::Result<Self> {
         let listener = std::net::TcpListener::bind(address)?;
-        // Whoever has the address is alone with the path: it is left from processes that are gone.
+        // The bind succeeded, so any file at the handover path was left by a process that has exited.
         match std::fs::remove_file(handover) {
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
             _ => {}
@@ -105,13 +108,13 @@ impl SharedListener {
         Ok(Self { listener: TcpListener::from_std(listener)?, handover: UnixListener::from_std(handover)? })
     }
 
-    /// Accepts the next connection. Meanwhile, hands the sockets to those who ask.
+    /// Accepts the next connection. Meanwhile, hands the sockets over to any process that requests them.
     async fn accept(&self, is_healthy: &impl Fn() -> bool) -> io::Result<TcpStream> {
         loop {
             tokio::select! {
                 accepted = self.take(is_healthy) => {
                     if accepted.is_err() {
-                        // Most likely out of file descriptors: the others go first.
+                        // The likely cause is running out of file descriptors, so let the other processes accept first.
                         tokio::time::sleep(RETRY).await;
                     }
                     return accepted;
@@ -128,7 +131,7 @@ impl SharedListener {
 
     async fn take(&self, is_healthy: &impl Fn() -> bool) -> io::Result<TcpStream> {
         loop {
-            // Asked again whenever somebody connects.
+            // Health is checked again for each incoming connection.
             let accepted = poll_fn(|cx| match is_healthy() {
                 true => self.listener.poll_accept(cx).map(Some),
                 false => Poll::Ready(None),
@@ -147,7 +150,7 @@ impl SharedListener {
         }
     }
 
-    /// Whether a connection waits that no process has accepted.
+    /// Returns whether a connection is waiting to be accepted.
     fn somebody_waits(&self) -> bool {
         let now = Timespec { tv_sec: 0, tv_nsec: 0 };
         poll(&mut [PollFd::new(&self.listener, PollFlags::IN)], Some(&now)).is_ok_and(|ready| ready > 0)
@@ -158,7 +161,7 @@ impl SharedListener {
         let mut space = [MaybeUninit::uninit(); cmsg_space!(ScmRights(2))];
         let mut rights = SendAncillaryBuffer::new(&mut space);
         rights.push(SendAncillaryMessage::ScmRights(&sockets));
-        // The rights need a byte to go with.
+        // Ancillary data must be sent with at least one byte.
         sendmsg(to, &[IoSlice::new(&[0])], &mut rights, SendFlags::NOSIGNAL)?;
         Ok(())
     }
@@ -186,7 +189,7 @@ mod tests {
     const WELL: fn() -> bool = || true;
     const ILL: fn() -> bool = || false;
 
-    /// Two processes are two listeners here: each has descriptors of its own.
+    /// Returns two listeners with separate descriptors, which stand for two processes.
     async fn pair(folder: &Path) -> (SocketAddr, SharedListener, SharedListener) {
         let free = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
         let address = free.local_addr().unwrap();
@@ -197,7 +200,7 @@ mod tests {
         let first = SharedListener::join(address, &handover).await;
         let second = tokio::select! {
             second = SharedListener::join(address, &handover) => second,
-            _ = first.accept(&WELL) => panic!("nobody has connected"),
+            _ = first.accept(&WELL) => panic!("no client has connected"),
         };
         (address, first, second)
     }
@@ -206,14 +209,14 @@ mod tests {
     async fn a_connection_goes_to_whoever_accepts_and_the_address_outlives_the_first() {
         let folder = tempfile::tempdir().unwrap();
         let (address, first, second) = pair(folder.path()).await;
-        // The first one is frozen: it has the socket and does nothing.
+        // The first listener acts as a frozen process: it has the socket but never accepts.
         let (connected, accepted) = tokio::join!(TcpStream::connect(address), second.accept(&WELL));
         assert_eq!(connected.unwrap().local_addr().unwrap(), accepted.unwrap().peer_addr().unwrap());
         drop(first);
         let handover = folder.path().join("handover");
         let third = tokio::select! {
             third = SharedListener::join(address, &handover) => third,
-            _ = second.accept(&WELL) => panic!("nobody has connected"),
+            _ = second.accept(&WELL) => panic!("no client has connected"),
         };
         drop(second);
         let (connected, accepted) = tokio::join!(TcpStream::connect(address), third.accept(&WELL));
@@ -233,6 +236,6 @@ mod tests {
         let client = TcpStream::connect(address).await.unwrap();
         let (taken, left) = tokio::join!(biased; well.accept(&WELL), timeout(3 * DEFERENCE, ill.accept(&ILL)));
         assert_eq!(taken.unwrap().peer_addr().unwrap(), client.local_addr().unwrap());
-        assert!(left.is_err(), "another one has taken it");
+        assert!(left.is_err(), "the healthy listener took the connection");
     }
 }

@@ -4,7 +4,7 @@ use std::time::{Duration, SystemTime};
 
 use crate::flags::TimingProfile;
 
-/// The constants of controllers and kubelets, in real time.
+/// The intervals and timeouts of controllers and kubelets, in wall-clock time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Timing {
     /// The divisor of seconds in objects (probe periods, grace periods, minReadySeconds).
@@ -77,8 +77,8 @@ impl Timing {
     }
 }
 
-/// Returns the time until the clock next shows a multiple of a period. Leases that all processes renew at such moments share
-/// the wake-ups of the apiservers, and their syncs.
+/// Returns the time until the clock reaches the next multiple of `period`. When all processes renew their Leases at
+/// such times, the apiservers handle them with fewer wake-ups and syncs.
 #[must_use]
 pub fn until_beat(period: Duration, now: SystemTime) -> Duration {
     let now = now.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();

@@ -18,7 +18,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 use tonic::transport::{Certificate, ClientTlsConfig, Identity};
 
-/// The name in every apiserver's certificate, whatever its address.
+/// The name in every apiserver's certificate, regardless of its address.
 pub const SERVER_NAME: &str = "apiserver.squall";
 
 /// Returns the configuration of a server that speaks HTTP/2 and HTTP/1.1. It accepts clients without a certificate as
@@ -45,10 +45,11 @@ pub fn client_of_kubelets(files: &TlsFlags) -> anyhow::Result<ClientTlsConfig> {
     Ok(ClientTlsConfig::new().identity(identity).ca_certificate(Certificate::from_pem(read(&files.ca)?)))
 }
 
-/// Secures a connection to a server of the user's, which has this name in its certificate. The CAs (PEM) may have signed it.
+/// Performs a TLS handshake with a user's server, whose certificate must have this `name` and be signed by one of the
+/// PEM certificates in `ca`.
 ///
 /// # Errors
-/// If there is no such CA, or if the server has another certificate.
+/// If `ca` has no valid certificate, or the server's certificate does not verify.
 pub async fn secured(stream: TcpStream, name: &str, ca: &[u8]) -> io::Result<TlsStream<TcpStream>> {
     Client::new(ca, None).map_err(|error| invalid(&error))?.secured(stream, name).await
 }
@@ -57,14 +58,15 @@ fn invalid(error: &dyn std::fmt::Display) -> io::Error {
     io::Error::new(io::ErrorKind::InvalidInput, error.to_string())
 }
 
-/// Secures connections to servers of the user's.
+/// A TLS client for servers that users run, such as webhooks.
 pub struct Client(TlsConnector);
 
 impl Client {
-    /// Trusts these CAs, and shows a certificate with its key if there is one. All are PEM.
+    /// Creates a client that trusts the CAs in `ca`, with an optional client certificate and key. All are in PEM
+    /// format.
     ///
     /// # Errors
-    /// If one of them is none.
+    /// If a certificate or the key is invalid.
     pub fn new(ca: &[u8], identity: Option<(Vec<u8>, Vec<u8>)>) -> anyhow::Result<Self> {
         let trust = Arc::new(Listed::of(ca)?);
         let config = ClientConfig::builder().dangerous().with_custom_certificate_verifier(trust);
@@ -78,7 +80,7 @@ impl Client {
         Ok(Self(TlsConnector::from(Arc::new(config))))
     }
 
-    /// Trusts any server.
+    /// Creates a client that does not verify the server's certificate.
     #[must_use]
     pub fn credulous() -> Self {
         let config = ClientConfig::builder();
@@ -87,37 +89,37 @@ impl Client {
         Self(TlsConnector::from(Arc::new(config)))
     }
 
-    /// Secures a connection to a server that has this name in its certificate.
+    /// Performs a TLS handshake with a server whose certificate must have this `name`.
     ///
     /// # Errors
-    /// If the server has another certificate.
+    /// If the server's certificate does not verify.
     pub async fn secured(&self, stream: TcpStream, name: &str) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(name.to_owned()).map_err(|error| invalid(&error))?;
         self.0.connect(name, stream).await
     }
 }
 
-/// A secured connection from a client.
+/// The server side of a TLS connection.
 pub type Secured = tokio_rustls::server::TlsStream<TcpStream>;
 
-/// Secures connections from clients of a user's server, who need no certificate.
+/// A TLS acceptor for a user's server. It does not request client certificates.
 pub struct Server(TlsAcceptor);
 
 impl Server {
-    /// Shows this certificate with its key. Both are PEM.
+    /// Creates an acceptor from a PEM certificate and key.
     ///
     /// # Errors
-    /// If they are none, or do not match.
+    /// If either is invalid, or they do not match.
     pub fn new(certificate: &[u8], key: &[u8]) -> anyhow::Result<Self> {
         let chain = CertificateDer::pem_slice_iter(certificate).collect::<Result<_, _>>()?;
         let config = ServerConfig::builder().with_no_client_auth();
         Ok(Self(TlsAcceptor::from(Arc::new(config.with_single_cert(chain, PrivateKeyDer::from_pem_slice(key)?)?))))
     }
 
-    /// Secures a connection.
+    /// Performs the server side of a TLS handshake.
     ///
     /// # Errors
-    /// If the client speaks something else, or does not trust the certificate.
+    /// If the client does not speak TLS, or does not trust the certificate.
     pub async fn secured(&self, stream: TcpStream) -> io::Result<Secured> {
         self.0.accept(stream).await
     }

@@ -1,5 +1,5 @@
-//! Trust in the servers of users, as Go's clients have it: in what a listed authority has signed, and in a certificate that
-//! is listed itself, as test suites and self-signed servers do it.
+//! Certificate verification for servers that users run. As in Go's TLS client, a certificate is trusted if a listed CA
+//! signed it, or if it is itself in the list, as with test suites and self-signed servers.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use tokio_rustls::rustls::{CertificateError, DigitallySignedStruct, Error, RootC
 
 use crate::identity::is_valid_at;
 
-/// Trusts the certificates of a list.
+/// A verifier that trusts a list of certificates.
 #[derive(Debug)]
 pub struct Listed {
     certificates: Vec<CertificateDer<'static>>,
@@ -22,16 +22,16 @@ pub struct Listed {
 }
 
 impl Listed {
-    /// Trusts these certificates (PEM), and those that they have signed.
+    /// Creates a verifier that trusts these PEM certificates, and any certificate that they have signed.
     ///
     /// # Errors
-    /// If there is none.
+    /// If `pem` contains no usable certificate.
     pub fn of(pem: &[u8]) -> anyhow::Result<Self> {
         let certificates = CertificateDer::pem_slice_iter(pem).collect::<Result<Vec<_>, _>>()?;
         let mut roots = RootCertStore::empty();
-        // The list of a system may have some that no client of today can use.
+        // A system bundle may contain certificates that current clients cannot use.
         if let (0, _) = roots.add_parsable_certificates(certificates.iter().cloned()) {
-            bail!("there is no certificate of an authority");
+            bail!("no valid CA certificate found");
         }
         Ok(Self { certificates, signed: WebPkiServerVerifier::builder(Arc::new(roots)).build()? })
     }
@@ -80,7 +80,7 @@ impl ServerCertVerifier for Listed {
     }
 }
 
-/// Trusts any server, as `insecure-skip-tls-verify` asks for, and as probes do.
+/// A verifier that accepts any certificate, for `insecure-skip-tls-verify` and for probes.
 #[derive(Debug)]
 pub struct Anybody(pub Arc<CryptoProvider>);
 

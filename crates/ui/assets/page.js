@@ -1,59 +1,59 @@
 // @ts-check
-// Shows what the server sends, and sends what the user does.
+// The live page: applies updates from the server, and submits the user's actions.
 
-/** @typedef {{first: number, last: number, parts: Parts}} News the present, and the revisions that the film has */
-/** @typedef {News & Mark & {isEnd: boolean}} Frame a moment of the film */
+/** @typedef {{first: number, last: number, parts: Parts}} Update a live update, with the timeline's range of revisions */
+/** @typedef {Update & Mark & {isEnd: boolean}} Frame the page at one past revision */
 
 const language = document.documentElement.lang;
 const card = element("card", HTMLElement);
 
 /** The live stream; null while the past is shown. @type {EventSource | null} */
 let stream = null;
-/** The latest request for a revision: an earlier answer that comes late is not shown. */
-let asked = 0;
-/** The thing whose card is open. @type {Element | null} */
-let chosen = null;
+/** The ID of the latest request for a revision. A late response to an earlier request is ignored. */
+let latestRequest = 0;
+/** The element whose card is open. @type {Element | null} */
+let selected = null;
 
-/** @param {News} news @param {number} revision */
-function setSlider(news, revision) {
-  [slider.min, slider.max] = [String(news.first), String(news.last)];
+/** @param {Update} update @param {number} revision */
+function setSlider(update, revision) {
+  [slider.min, slider.max] = [String(update.first), String(update.last)];
   slider.value = String(revision);
 }
 
 function goLive() {
-  stopFilm();
-  asked += 1;
+  stopPlayback();
+  latestRequest += 1;
   stream?.close();
   stream = new EventSource(`live?lang=${language}`);
   stream.onerror = () => {
     document.body.classList.add("offline");
-    say(document.body.dataset.lost ?? "", "problem");
+    notify(document.body.dataset.lost ?? "", "problem");
   };
   stream.onmessage = (event) => {
-    if (document.body.classList.contains("offline")) say("");
+    if (document.body.classList.contains("offline")) notify("");
     document.body.classList.remove("offline");
-    /** @type {News} */
-    const news = JSON.parse(event.data);
-    setSlider(news, news.last);
-    show(news.parts);
+    /** @type {Update} */
+    const update = JSON.parse(event.data);
+    setSlider(update, update.last);
+    show(update.parts);
   };
   document.body.classList.remove("again");
   showTime(Infinity);
 }
 
-/** Asks the server, and throws what it says against that. @param {string} path @param {RequestInit} [how] */
-async function ask(path, how) {
-  const answer = await fetch(path, how);
-  if (!answer.ok) throw await answer.text();
-  return answer;
+/** Sends a request, and throws the response text if the status is an error. @param {string} path @param {RequestInit} [init] */
+async function request(path, init) {
+  const response = await fetch(path, init);
+  if (!response.ok) throw await response.text();
+  return response;
 }
 
-/** Shows a revision, or the one beside it. Returns whether there was one. @param {number} revision */
-async function look(revision, more = "") {
-  const mine = (asked += 1);
+/** Shows a revision, or an adjacent one. Returns false at the end of the timeline. @param {number} revision */
+async function showRevision(revision, more = "") {
+  const id = (latestRequest += 1);
   /** @type {Frame} */
-  const frame = await (await ask(`at/${revision}?lang=${language}&${more}`)).json();
-  if (mine !== asked) return false;
+  const frame = await (await request(`at/${revision}?lang=${language}&${more}`)).json();
+  if (id !== latestRequest) return false;
   stream?.close();
   stream = null;
   document.body.classList.add("again");
@@ -63,64 +63,64 @@ async function look(revision, more = "") {
   return !frame.isEnd;
 }
 
-reel = {
-  seek: look,
-  step: (by) => look(Number(slider.value), by > 0 ? "step=next" : "step=previous"),
-  jump: (mark) => look(mark.revision, `time=${mark.time}`),
+source = {
+  seek: showRevision,
+  step: (by) => showRevision(Number(slider.value), by > 0 ? "step=next" : "step=previous"),
+  jump: (mark) => showRevision(mark.revision, `time=${mark.time}`),
   position: (mark) => mark.revision,
-  pace: 120,
+  frameInterval: 120,
 };
 
-/** Fills the card, and does so again as long as it is open. @param {Element} thing @param {number} visit */
-async function fillCard(thing, visit) {
+/** Fills the card, and refreshes it while it is open. @param {Element} thing @param {number} cardId */
+async function fillCard(thing, cardId) {
   const moment = stream ? "" : `&revision=${slider.value}&time=${shownTime}`;
   const key = encodeURIComponent(thing.getAttribute("data-thing") ?? "");
-  const markup = await (await ask(`card?lang=${language}&key=${key}${moment}`)).text();
-  if (visit !== visits) return;
+  const markup = await (await request(`card?lang=${language}&key=${key}${moment}`)).text();
+  if (cardId !== latestCard) return;
   const content = element("card-all", HTMLElement);
-  if (chosen !== thing) content.replaceChildren();
+  if (selected !== thing) content.replaceChildren();
   morpher.morph(content, markup, { morphStyle: "outerHTML", callbacks: { beforeAttributeUpdated: mayChange } });
-  if (chosen !== thing) {
+  if (selected !== thing) {
     card.showPopover();
-    // The pod of a node's card has no place of its own.
+    // A pod clicked inside a node's card is no longer in the document, so the card stays in place.
     if (thing.isConnected) attach(card, thing);
     card.focus();
     tip.hidden = true;
-    chosen = thing;
+    selected = thing;
   }
-  setTimeout(() => visit === visits && fillCard(thing, visit).catch(failed), 2_000);
+  setTimeout(() => cardId === latestCard && fillCard(thing, cardId).catch(showError), 2_000);
 }
 
-/** Counts the cards that were asked for: only the last is shown. */
-let visits = 0;
+/** The ID of the most recently requested card. Only that card is shown. */
+let latestCard = 0;
 
-/** Opens the card of the thing that an event is about. @param {Event} event */
-function choose(event) {
-  const thing = around(event, "[data-thing]");
-  if (thing) fillCard(thing, (visits += 1)).catch(failed);
+/** Opens the card for the target of an event. @param {Event} event */
+function openCard(event) {
+  const thing = closestTo(event, "[data-thing]");
+  if (thing) fillCard(thing, (latestCard += 1)).catch(showError);
 }
 
 card.addEventListener("beforetoggle", (event) => {
   if (event.newState === "open") return;
-  const handle = chosen?.matches("article") ? chosen.querySelector("button") : chosen;
+  const handle = selected?.matches("article") ? selected.querySelector("button") : selected;
   if (card.contains(document.activeElement) && (handle instanceof HTMLElement || handle instanceof SVGElement)) handle.focus();
   tip.hidden = true;
-  chosen = null;
-  visits += 1;
+  selected = null;
+  latestCard += 1;
 });
 
-/** Sends a form. What is killed goes dark at once. @param {HTMLFormElement} form @param {HTMLElement | null} button */
-async function act(form, button) {
+/** Submits a form. The victim of a kill is dimmed immediately. @param {HTMLFormElement} form @param {HTMLElement | null} button */
+async function submitForm(form, button) {
   const body = new URLSearchParams();
   new FormData(form, button).forEach((value, name) => body.append(name, String(value)));
-  const victim = body.get("inject") === "kill" ? chosen : null;
+  const victim = body.get("inject") === "kill" ? selected : null;
   victim?.classList.add("dying");
   if (card.contains(form)) card.hidePopover();
   form.reset();
   try {
-    const receipt = await (await ask("do", { method: "POST", body })).text();
-    // The stage shows the rest. What a fault has done is told only here.
-    say(body.has("heal") ? receipt : "");
+    const receipt = await (await request("do", { method: "POST", body })).text();
+    // The diagram shows the result of other actions, but a healed fault's effect is reported only here.
+    notify(body.has("heal") ? receipt : "");
   } catch (error) {
     victim?.classList.remove("dying");
     throw error;
@@ -133,18 +133,18 @@ async function act(form, button) {
 
 document.addEventListener("submit", (event) => {
   event.preventDefault();
-  if (event.target instanceof HTMLFormElement) act(event.target, event.submitter).catch(failed);
+  if (event.target instanceof HTMLFormElement) submitForm(event.target, event.submitter).catch(showError);
 });
-document.addEventListener("click", choose);
+document.addEventListener("click", openCard);
 document.addEventListener("keydown", (event) => {
-  if (event.key === "Escape" && !chosen && !stream) goLive();
-  if ((event.key === "Enter" || event.key === " ") && around(event, ".wire")) {
+  if (event.key === "Escape" && !selected && !stream) goLive();
+  if ((event.key === "Enter" || event.key === " ") && closestTo(event, ".wire")) {
     event.preventDefault();
-    choose(event);
+    openCard(event);
   }
 });
 element("now", HTMLButtonElement).addEventListener("click", goLive);
-// A link can name the revision to begin with: #500.
-const begin = Number(location.hash.slice(1));
-if (begin > 0) look(begin).catch(failed);
+// The URL fragment can select the initial revision, like #500.
+const initialRevision = Number(location.hash.slice(1));
+if (initialRevision > 0) showRevision(initialRevision).catch(showError);
 else goLive();

@@ -1,16 +1,16 @@
 // @ts-check
-// Puts markup in its place, draws the lines between things, and works the film. The markup is made, and escaped, by Squall;
+// Applies markup updates, draws the diagram's lines, and controls the timeline. Squall renders and escapes the markup;
 // page.js gets it from the server, and player.js from a recording.
 
 /** @typedef {[id: string, markup: string][]} Parts the elements that changed */
 /** @typedef {{revision: number, time: number}} Mark */
 /**
- * @typedef {object} Reel where the film comes from
+ * @typedef {object} FrameSource the source of the timeline's frames
  * @property {(position: number) => Promise<unknown>} seek shows a position of the slider
- * @property {(by: 1 | -1) => Promise<boolean>} step shows the next frame or the one before; false if there is none
+ * @property {(by: 1 | -1) => Promise<boolean>} step shows the next or previous frame; false if there is none
  * @property {(mark: Mark) => Promise<unknown>} jump shows the moment of a mark
- * @property {(mark: Mark) => number} position returns the place of a mark on the slider
- * @property {number} pace the milliseconds between two frames
+ * @property {(mark: Mark) => number} position returns the position of a mark on the slider
+ * @property {number} frameInterval the milliseconds between two frames
  */
 
 /** @type {{morph(old: Element, markup: string, options: object): void}} */
@@ -19,12 +19,12 @@ const morpher = Reflect.get(window, "Idiomorph");
 /** @template {HTMLElement} T @param {string} id @param {new () => T} type @returns {T} */
 function element(id, type) {
   const found = document.getElementById(id);
-  if (!(found instanceof type)) throw new Error(`the page has no ${id}`);
+  if (!(found instanceof type)) throw new Error(`missing element #${id}`);
   return found;
 }
 
-/** Returns the element around the target of an event that a selector finds. @param {Event} event @param {string} selector */
-function around(event, selector) {
+/** Returns the closest ancestor of an event's target that matches a selector. @param {Event} event @param {string} selector */
+function closestTo(event, selector) {
   return event.target instanceof Element ? event.target.closest(selector) : null;
 }
 
@@ -32,24 +32,24 @@ const slider = element("revision", HTMLInputElement);
 const notice = element("notice", HTMLElement);
 const tip = element("tip", HTMLElement);
 
-/** @type {Reel | undefined} */
-let reel;
-/** The time that is shown; the present has none. */
+/** @type {FrameSource | undefined} */
+let source;
+/** The time that is shown, or Infinity for the live view. */
 let shownTime = Infinity;
-/** The number of the film that plays. Whatever stops it counts on, and the film sees that. */
-let film = 0;
+/** The ID of the current playback. Incrementing it stops the playback loop. */
+let playbackId = 0;
 let noticeTimer = 0;
 
-/** The elements that are to be changed, in this order. @type {Map<string, string>} */
+/** The pending element updates, in order. @type {Map<string, string>} */
 const changes = new Map();
-/** How long to change elements in one frame, in milliseconds. The rest waits for the next frame. */
+/** The time budget for updates per animation frame, in milliseconds. Remaining updates wait for the next frame. */
 const budget = 8;
 let isDue = false;
 
 /** @param {Parts} parts */
 function show(parts) {
   for (const [id, markup] of parts) {
-    // The newer markup comes last: a region may hold an older state of its items.
+    // Move the update to the end, because a pending region may contain an older state of this item.
     changes.delete(id);
     changes.set(id, markup);
   }
@@ -60,7 +60,7 @@ function show(parts) {
 function draw() {
   isDue = false;
   const end = performance.now() + budget;
-  const options = { morphStyle: "outerHTML", callbacks: { beforeNodeRemoved: leave, beforeAttributeUpdated: mayChange } };
+  const options = { morphStyle: "outerHTML", callbacks: { beforeNodeRemoved: animateRemoval, beforeAttributeUpdated: mayChange } };
   try {
     for (const [id, markup] of changes) {
       changes.delete(id);
@@ -74,13 +74,13 @@ function draw() {
   layOut();
 }
 
-/** Keeps what the user has typed. @param {string} name @param {Element} owner */
+/** Preserves the text that the user has typed. @param {string} name @param {Element} owner */
 function mayChange(name, owner) {
   return !(name === "value" && owner instanceof HTMLInputElement && owner.type === "text");
 }
 
-/** Lets a pod shrink away. @param {Node} node */
-function leave(node) {
+/** Animates the removal of a pod. @param {Node} node */
+function animateRemoval(node) {
   if (!(node instanceof HTMLElement && node.matches(".large .pod"))) return;
   const [ghost, { left, top }] = [/** @type {HTMLElement} */ (node.cloneNode(true)), node.getBoundingClientRect()];
   for (const name of ["id", "data-thing"]) ghost.removeAttribute(name);
@@ -91,7 +91,7 @@ function leave(node) {
   ghost.animate({ opacity: [0.7, 0], scale: [1, 0.2] }, 300).onfinish = () => ghost.remove();
 }
 
-/** Puts the lines and the marks in their places. All is measured before anything is changed. */
+/** Positions the lines and the marks. Measures everything before making any change. */
 function layOut() {
   const origin = element("wires", HTMLElement).getBoundingClientRect();
   const wires = [...document.querySelectorAll(".wire")].map((wire) => {
@@ -109,7 +109,7 @@ function layOut() {
   }
   const [first, last] = [Number(slider.min), Number(slider.max)];
   for (const { button, mark } of marks()) {
-    const share = ((reel?.position(mark) ?? 0) - first) / Math.max(last - first, 1);
+    const share = ((source?.position(mark) ?? 0) - first) / Math.max(last - first, 1);
     button.hidden = share < 0;
     button.style.left = `${Math.min(share, 1) * 100}%`;
   }
@@ -138,35 +138,35 @@ function marks() {
   return all.sort((one, other) => one.mark.time - other.mark.time);
 }
 
-/** Puts something below an element, or above it where there is no room. @param {HTMLElement} it @param {Element} anchor */
-function attach(it, anchor) {
-  const [box, { offsetWidth: width, offsetHeight: height }] = [anchor.getBoundingClientRect(), it];
+/** Positions a popup below an element, or above it if there is no space. @param {HTMLElement} popup @param {Element} anchor */
+function attach(popup, anchor) {
+  const [box, { offsetWidth: width, offsetHeight: height }] = [anchor.getBoundingClientRect(), popup];
   const top = box.bottom + height + 12 < innerHeight ? box.bottom + 6 : box.top - height - 6;
   const left = Math.min(box.x + (box.width - width) / 2, innerWidth - width - 6);
-  Object.assign(it.style, { top: `${Math.max(top, 6)}px`, left: `${Math.max(left, 6)}px` });
+  Object.assign(popup.style, { top: `${Math.max(top, 6)}px`, left: `${Math.max(left, 6)}px` });
 }
 
 /** @param {Event} event */
 function showTip(event) {
-  const owner = around(event, "[data-tip]");
+  const owner = closestTo(event, "[data-tip]");
   tip.hidden = owner === null;
   tip.textContent = owner?.getAttribute("data-tip") ?? "";
   if (owner) attach(tip, owner);
 }
 
-/** Says something for a while; a problem for longer. @param {string} text @param {"" | "problem"} sort */
-function say(text, sort = "") {
+/** Shows a temporary notice. A problem stays visible for longer. @param {string} text @param {"" | "problem"} kind */
+function notify(text, kind = "") {
   notice.textContent = text;
-  notice.className = sort;
+  notice.className = kind;
   clearTimeout(noticeTimer);
-  noticeTimer = setTimeout(() => (notice.textContent = ""), sort ? 15_000 : 3_000);
+  noticeTimer = setTimeout(() => (notice.textContent = ""), kind ? 15_000 : 3_000);
 }
 
 /** @param {unknown} error */
-function failed(error) {
-  stopFilm();
-  // So a browser says that nothing has answered.
-  say(error instanceof TypeError ? (document.body.dataset.lost ?? "") : String(error), "problem");
+function showError(error) {
+  stopPlayback();
+  // fetch throws a TypeError when the server is unreachable.
+  notify(error instanceof TypeError ? (document.body.dataset.lost ?? "") : String(error), "problem");
 }
 
 /** @param {number} time */
@@ -176,74 +176,74 @@ function showTime(time) {
   element("shown", HTMLOutputElement).value = isKnown ? new Date(time).toLocaleTimeString("en-GB") : "";
 }
 
-function stopFilm() {
-  film += 1;
+function stopPlayback() {
+  playbackId += 1;
   document.body.classList.remove("playing");
 }
 
-async function toggleFilm() {
+async function togglePlayback() {
   const wasPlaying = document.body.classList.contains("playing");
-  stopFilm();
-  if (wasPlaying || !reel) return;
-  const mine = film;
+  stopPlayback();
+  if (wasPlaying || !source) return;
+  const id = playbackId;
   document.body.classList.add("playing");
-  // At the end, the film begins again.
-  if (slider.value === slider.max) await reel.seek(Number(slider.min));
-  while (mine === film && (await reel.step(1))) await new Promise((done) => setTimeout(done, reel?.pace));
-  if (mine === film) stopFilm();
+  // At the end of the timeline, restart from the beginning.
+  if (slider.value === slider.max) await source.seek(Number(slider.min));
+  while (id === playbackId && (await source.step(1))) await new Promise((done) => setTimeout(done, source?.frameInterval));
+  if (id === playbackId) stopPlayback();
 }
 
 /** @param {1 | -1} by */
-async function stepFilm(by) {
-  stopFilm();
-  await reel?.step(by);
+async function stepFrame(by) {
+  stopPlayback();
+  await source?.step(by);
 }
 
 /** @param {ReturnType<typeof marks>[number] | undefined} found */
 async function jump(found) {
-  stopFilm();
+  stopPlayback();
   if (!found) return;
-  await reel?.jump(found.mark);
-  say(found.button.dataset.tip ?? "");
+  await source?.jump(found.mark);
+  notify(found.button.dataset.tip ?? "");
 }
 
-async function toggleTalk() {
-  const isTalk = document.documentElement.classList.toggle("talk");
+async function togglePresentation() {
+  const isPresenting = document.documentElement.classList.toggle("talk");
   show([]);
-  // Large type is of use also where a browser refuses the full screen.
-  if (isTalk) await document.documentElement.requestFullscreen?.().catch(console.info);
+  // Keep the large type even if the browser denies full screen.
+  if (isPresenting) await document.documentElement.requestFullscreen?.().catch(console.info);
   else if (document.fullscreenElement) await document.exitFullscreen();
 }
 
-/** The buttons by their ids, each with its key. @type {[id: string, key: string, does: () => Promise<void>][]} */
+/** The buttons by element ID, each with its keyboard shortcut. @type {[id: string, key: string, action: () => Promise<void>][]} */
 const controls = [
   ["earlier", "[", () => jump(marks().reverse().find(({ mark }) => mark.time < shownTime))],
-  ["previous", "ArrowLeft", () => stepFilm(-1)],
-  ["play", " ", toggleFilm],
-  ["next", "ArrowRight", () => stepFilm(1)],
+  ["previous", "ArrowLeft", () => stepFrame(-1)],
+  ["play", " ", togglePlayback],
+  ["next", "ArrowRight", () => stepFrame(1)],
   ["later", "]", () => jump(marks().find(({ mark }) => mark.time > shownTime))],
-  ["talk", "f", toggleTalk],
+  ["talk", "f", togglePresentation],
 ];
-for (const [id, , does] of controls) element(id, HTMLButtonElement).addEventListener("click", () => does().catch(failed));
+for (const [id, , action] of controls) element(id, HTMLButtonElement).addEventListener("click", () => action().catch(showError));
 
 document.addEventListener("keydown", (event) => {
   const owners = event.key === " " ? ", button, summary, [role=button]" : event.key.startsWith("Arrow") ? ", input, pre" : "";
-  const isTaken = around(event, `input[type=text]${owners}`);
+  const isTaken = closestTo(event, `input[type=text]${owners}`);
   const control = controls.find(([, key]) => key === event.key);
   if (!control || isTaken || event.ctrlKey || event.altKey || event.metaKey) return;
   event.preventDefault();
-  control[2]().catch(failed);
+  control[2]().catch(showError);
 });
 document.addEventListener("click", (event) => {
-  const button = around(event, "#marks button");
-  if (button) jump(marks().find((found) => found.button === button)).catch(failed);
+  const button = closestTo(event, "#marks button");
+  if (button) jump(marks().find((found) => found.button === button)).catch(showError);
 });
 for (const type of ["pointerover", "pointerdown", "focusin"]) document.addEventListener(type, showTip);
 document.addEventListener("fullscreenchange", () => document.documentElement.classList.toggle("talk", !!document.fullscreenElement));
 slider.addEventListener("input", () => {
-  stopFilm();
-  reel?.seek(Number(slider.value)).catch(failed);
+  stopPlayback();
+  source?.seek(Number(slider.value)).catch(showError);
 });
 new ResizeObserver(() => show([])).observe(element("stage", HTMLElement));
-// A line ends where a pod is when it has grown to its size.
+// Redraw the lines once a new pod has grown to its full size.
 document.addEventListener("animationend", () => show([]));

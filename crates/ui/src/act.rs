@@ -1,12 +1,12 @@
-//! The acts of users, as the forms of the page say them.
+//! Parses the UI's form submissions into [`Action`]s.
 
 use serde::Deserialize;
 use squall_lab::faults::Fault;
 
-/// The longest command line.
+/// The maximum length of a command line, in bytes.
 const LONGEST: usize = 4 << 10;
 
-/// Each fault of the lab with usual parameters. `OF` stands for its victim.
+/// A JSON template for each fault, with default parameters. `OF` is replaced by the victim.
 const OFFERED: [(&str, &str); 11] = [
     ("kill", r#"{"kill":OF}"#),
     ("terminate", r#"{"terminate":OF}"#),
@@ -21,42 +21,42 @@ const OFFERED: [(&str, &str); 11] = [
     ("hold", r#"{"hold":{"of":OF}}"#),
 ];
 
-/// Something to do.
+/// An action requested by the user.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Act {
-    /// Inject a fault, under a name if it has one.
+    /// Inject a fault, optionally with a name.
     Inject(Box<Fault>, Option<String>),
-    /// Heal the faults with a name, or all.
+    /// Heal the faults with this name, or all faults.
     Heal(Option<String>),
-    /// Run `squall` with these words. The line is as the user typed it.
+    /// Run `squall`. Holds the line as the user typed it, and the parsed arguments.
     Run(String, Vec<String>),
-    /// Kill the command with this number.
+    /// Kill the command with this ID.
     Kill(u64),
-    /// Send requests to a service (`namespace/name`), or to none any more.
+    /// Start sending requests to a Service (`namespace/name`), or stop if `None`.
     Load(Option<String>),
-    /// An act of a lesson, with what the reader has typed for it.
+    /// Control a lesson, with the text that the user entered for it.
     Lesson(Lesson, Option<String>),
 }
 
-/// An act of the lesson.
+/// An action that controls a lesson.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Lesson {
-    /// Begin the lesson of the chapter.
+    /// Start the lesson on rolling updates.
     Begin,
-    /// Begin the lesson on testing manifests.
+    /// Start the lesson on testing manifests.
     Test,
-    /// Bring the cluster into the state of the current step again.
+    /// Restore the cluster to the state that the current step needs.
     Again,
-    /// Do the current step.
+    /// Perform the current step.
     Do,
-    /// End it, and leave everything as it is.
+    /// End the lesson and leave the cluster as it is.
     End,
-    /// End it, and remove what is half done.
+    /// End the lesson and clean up any unfinished work.
     Leave,
 }
 
-/// A submitted form: one field says what to do.
+/// A submitted form. The field that is set selects the action.
 #[derive(Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Form {
@@ -69,22 +69,22 @@ pub struct Form {
     kill: Option<u64>,
     load: Option<String>,
     lesson: Option<Lesson>,
-    /// The text of an input field: the end of a command's last word, or a path for a lesson.
+    /// The text of an input field: a suffix for the command's last argument, or a path for a lesson.
     word: Option<String>,
 }
 
 impl Form {
-    /// Returns what the form asks for. The error says what is wrong with it.
+    /// Converts the form to an action. The error is a message for the user.
     pub fn act(self) -> Result<Act, String> {
         let some = |text: String| Some(text).filter(|text| !text.is_empty());
         match self {
             Self { fault: Some(fault), name, .. } => {
-                let fault = serde_json::from_str(&fault).map_err(|error| format!("this is no fault: {error}"))?;
+                let fault = serde_json::from_str(&fault).map_err(|error| format!("invalid fault: {error}"))?;
                 Ok(Act::Inject(Box::new(fault), name.and_then(some)))
             }
             Self { inject: Some(word), of, .. } => {
                 let offered = OFFERED.iter().find(|(offered, _)| *offered == word);
-                let (_, form) = offered.ok_or_else(|| format!("there is no fault {word:?}"))?;
+                let (_, form) = offered.ok_or_else(|| format!("unknown fault {word:?}"))?;
                 let victim = serde_json::Value::from(of.unwrap_or_default()).to_string();
                 let fault = serde_json::from_str(&form.replace("OF", &victim)).map_err(|error| error.to_string())?;
                 Ok(Act::Inject(Box::new(fault), None))
@@ -98,12 +98,12 @@ impl Form {
             Self { kill: Some(id), .. } => Ok(Act::Kill(id)),
             Self { load: Some(service), .. } => Ok(Act::Load(some(service))),
             Self { lesson: Some(lesson), word, .. } => Ok(Act::Lesson(lesson, word.and_then(some))),
-            _ => Err("the form asks for nothing".to_owned()),
+            _ => Err("the form specifies no action".to_owned()),
         }
     }
 }
 
-/// Splits a command line as a shell does. No shell ever sees it.
+/// Splits a command line with shell quoting rules. The line is never passed to a shell.
 pub fn command(line: &str) -> Result<Act, String> {
     let line = line.trim();
     let line = ["ctl ", "squall ", "kubectl "].iter().find_map(|name| line.strip_prefix(name)).unwrap_or(line).trim();
@@ -113,7 +113,7 @@ pub fn command(line: &str) -> Result<Act, String> {
     match shlex::split(line) {
         Some(words) if !words.is_empty() => Ok(Act::Run(line.to_owned(), words)),
         Some(_) => Err("type a command, like: get pods".to_owned()),
-        None => Err("the command has a quote that does not end".to_owned()),
+        None => Err("the command has an unterminated quote".to_owned()),
     }
 }
 
@@ -126,7 +126,7 @@ mod tests {
         let inject = |word: &str, of: &str| {
             Form { inject: Some(word.to_owned()), of: Some(of.to_owned()), ..Form::default() }.act()
         };
-        // Those at the API need more words than a victim.
+        // API faults need more parameters than a victim.
         for row in squall_lab::faults::all().into_iter().filter(|row| row.word != "api") {
             let victim = if row.word == "hold" { "controller-leader" } else { "raft-leader" };
             assert!(

@@ -1,10 +1,10 @@
-//! Lets browsers in: a link works once, for the browser that opens it.
+//! Authenticates browsers with single-use links.
 //!
-//! The page can do everything that the administrator of the cluster can, and other users of the machine can connect to it too.
-//! A browser sends its cookies to all ports of an address, also to one where another user listens. So the page has a path
-//! that nobody can guess, and the cookie is for this path alone.
+//! The UI has cluster-admin permissions, and other users of the machine can connect to its port. Browsers send cookies
+//! to every port of an address, including ports where another user listens. The UI is therefore served under an
+//! unguessable path, and the cookie is scoped to that path.
 //!
-//! Another such path only watches. Whoever knows it may look, any number of times.
+//! A second unguessable path serves a read-only view. Anyone who knows that path can use it, any number of times.
 
 use std::fmt::Write;
 
@@ -12,64 +12,64 @@ use axum::http::{HeaderMap, Method, header};
 use parking_lot::{Mutex, MutexGuard};
 use uuid::Uuid;
 
-/// The maximum number of browsers that are let in. The oldest has to leave.
+/// The maximum number of browser sessions. When it is exceeded, the oldest session is dropped.
 const MOST: usize = 16;
 
 const COOKIE: &str = "squall";
 
-/// The door of the page.
+/// The authentication state of the UI.
 #[derive(Debug)]
 pub struct Door {
-    /// Its own `address:port`, as browsers name it.
+    /// The UI's `address:port`, as browsers send it in the `Host` header.
     host: String,
-    /// The first part of the page's path.
+    /// The secret first path segment of the UI.
     room: String,
-    /// The same for those who only watch.
-    gallery: String,
+    /// The secret first path segment of the read-only view.
+    read_only_prefix: String,
     keys: Mutex<Keys>,
 }
 
 #[derive(Debug)]
 struct Keys {
-    /// The key of the next link.
+    /// The key of the next single-use link.
     link: String,
-    /// The keys of browsers that were let in.
+    /// The session keys of authenticated browsers.
     browsers: Vec<String>,
 }
 
-/// Why a request is refused.
+/// Why a request is rejected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum Refusal {
-    /// It names another host: a page elsewhere has pointed its own name here.
-    #[error("this page has another address")]
+    /// The `Host` header is wrong, as in a DNS rebinding attack.
+    #[error("unexpected Host header")]
     Host,
-    /// A page of another origin sent it.
-    #[error("another page sent this request")]
+    /// The request came from another origin.
+    #[error("cross-origin requests are not allowed")]
     Origin,
-    /// Nobody has let this browser in.
+    /// The browser has no valid session.
     #[error("open the link that \"squall ui\" prints; it works once, and for this browser only")]
     Stranger,
 }
 
 impl Door {
-    /// A door for the page at this `address:port`.
+    /// Creates the authentication state for a UI at `address:port`.
     #[must_use]
     pub fn of(address: &str) -> Self {
-        // Browsers leave out the usual port.
+        // Browsers omit the default port.
         let host = address.strip_suffix(":80").unwrap_or(address).to_owned();
-        Self { host, room: key(), gallery: key(), keys: Mutex::new(Keys { link: key(), browsers: Vec::new() }) }
+        Self { host, room: key(), read_only_prefix: key(), keys: Mutex::new(Keys { link: key(), browsers: Vec::new() }) }
     }
 
-    /// Returns the path of the page: `/ROOM/`.
+    /// Returns the path of the UI: `/SECRET/`.
     #[must_use]
     pub fn path(&self) -> String {
         format!("/{}/", self.room)
     }
 
-    /// Returns the path of the page that only watches.
+    /// Returns the path of the read-only view.
     #[must_use]
     pub fn gallery(&self) -> String {
-        format!("/{}/", self.gallery)
+        format!("/{}/", self.read_only_prefix)
     }
 
     /// Returns the link that the next browser can open.
@@ -78,7 +78,7 @@ impl Door {
         format!("http://{}/open?key={}", self.host, self.keys().link)
     }
 
-    /// Takes the key of a link. Returns the cookie for the browser; `None` if the link has been used.
+    /// Redeems the key of a link. Returns the session cookie, or `None` if the key is wrong or already used.
     pub fn open(&self, key_of_link: &str) -> Option<String> {
         let mut keys = self.keys();
         if !is_same(&keys.link, key_of_link) {
@@ -90,7 +90,7 @@ impl Door {
         if keys.browsers.len() > MOST {
             keys.browsers.remove(0);
         }
-        // Lax: the link may stand on another page. Forms are checked by their origin.
+        // `Lax` lets the link be opened from another page. Form submissions are protected by the origin check.
         Some(format!("{COOKIE}={browser}; Path={}; HttpOnly; SameSite=Lax", self.path()))
     }
 
@@ -108,7 +108,7 @@ impl Door {
         if is_own { Ok(()) } else { Err(Refusal::Origin) }
     }
 
-    /// Checks that the browser was let in.
+    /// Checks that the browser has a valid session.
     pub fn check_browser(&self, headers: &HeaderMap) -> Result<(), Refusal> {
         let cookies = headers.get_all(header::COOKIE).iter().filter_map(|value| value.to_str().ok());
         let sent = cookies.flat_map(|cookies| cookies.split("; ")).filter_map(|cookie| cookie.split_once('='));
@@ -123,17 +123,17 @@ impl Door {
     }
 }
 
-/// 244 random bits from the system.
+/// Returns a key with 244 bits of system randomness.
 fn key() -> String {
     let mut text = String::new();
     for part in [Uuid::new_v4(), Uuid::new_v4()] {
-        // Writing to a string does not fail.
+        // Writing to a string cannot fail.
         write!(text, "{}", part.simple()).ok();
     }
     text
 }
 
-/// Compares keys in a time that does not say where they differ.
+/// Compares keys in constant time.
 fn is_same(one: &str, other: &str) -> bool {
     one.len() == other.len() && one.bytes().zip(other.bytes()).fold(0, |difference, (a, b)| difference | (a ^ b)) == 0
 }

@@ -1,4 +1,4 @@
-//! The changes of a cluster as its journal tells them, kept so that every revision can be shown again.
+//! The changes of a cluster from its journal, stored so that any revision can be shown again.
 
 use std::collections::VecDeque;
 use std::ops::RangeInclusive;
@@ -15,24 +15,24 @@ use tokio::time::timeout;
 use crate::marks::{Mark, Marks, What};
 use crate::picture::Picture;
 
-/// How much the changes of a film may hold together.
+/// The default size limit for the changes in a timeline, in bytes.
 pub const MOST: usize = 256 << 20;
-/// A film that has had no news for so long has the whole journal, or all that there is for now.
+/// If no change arrives for this long, the timeline is assumed to have caught up with the journal.
 const STILL: Duration = Duration::from_secs(1);
-/// How many changes before a write are looked through for those that its author had not been shown.
+/// How many changes before a write are searched for changes that its author had not seen.
 const FURTHEST: usize = 10_000;
-/// The size of a change beside its value.
+/// The estimated size of a change, excluding its key and value.
 const EACH: usize = 256;
 
-/// The changes that are kept, and the picture after the last.
+/// The retained changes, and the view after the last change.
 #[derive(Debug)]
 pub struct Film {
-    /// How much the changes may hold.
+    /// The size limit for the changes, in bytes.
     most: usize,
     reel: Mutex<Reel>,
-    /// The past picture that was looked at last: its neighbours are asked for next.
+    /// The most recently requested past view. It is cached because the next request is usually for a nearby revision.
     past: Mutex<Option<Picture>>,
-    /// Increases with each change.
+    /// A counter that increases with each change.
     news: watch::Sender<u64>,
 }
 
@@ -40,21 +40,21 @@ pub struct Film {
 struct Reel {
     latest: Picture,
     changes: VecDeque<Arc<Change>>,
-    /// The size of the changes.
+    /// The total size of the changes.
     bytes: usize,
-    /// The last revision that changed what is shown.
+    /// The last revision that changed a displayed object.
     moved: u64,
     marks: Marks,
 }
 
 impl Film {
-    /// A film that keeps changes up to a size; with 0, it has only the latest picture.
+    /// Creates a timeline that retains up to `max_bytes` of changes. With 0, it keeps only the latest view.
     #[must_use]
     pub fn of_size(most: usize) -> Self {
         Self { most, reel: Mutex::default(), past: Mutex::default(), news: watch::Sender::new(0) }
     }
 
-    /// Follows the journal. Returns only with an error.
+    /// Applies the steps of the journal as they arrive. Returns only on error.
     pub async fn follow(&self, mut journal: Journal) -> Error {
         loop {
             match journal.next().await {
@@ -65,13 +65,13 @@ impl Film {
         }
     }
 
-    /// Takes the next step of a journal.
+    /// Applies the next step of a journal.
     pub fn take(&self, step: Step, player: &Player) {
         lock(&self.reel).take(step, player, self.most);
         self.news.send_modify(|count| *count = count.wrapping_add(1));
     }
 
-    /// Shows the new state of an object, or removes it. The film does not keep the old state.
+    /// Updates or removes an object in the latest view, without recording the change.
     pub fn show(&self, key: &Arc<str>, value: Option<&[u8]>, revision: u64) {
         let mut reel = lock(&self.reel);
         reel.latest.put(key, value);
@@ -80,7 +80,7 @@ impl Film {
         self.news.send_modify(|count| *count = count.wrapping_add(1));
     }
 
-    /// Marks something that the store does not know, at a time in milliseconds since 1970.
+    /// Adds a mark for an event outside the store. `time` is in Unix milliseconds.
     pub(crate) fn mark(&self, time: i64, what: What) {
         let revision = self.revision_at(time);
         lock(&self.reel).marks.add(Mark { revision, time, what });
@@ -91,18 +91,18 @@ impl Film {
         lock(&self.reel).marks.all()
     }
 
-    /// Returns the last revision that changed what is shown.
+    /// Returns the last revision that changed a displayed object.
     pub(crate) fn moved(&self) -> u64 {
         lock(&self.reel).moved
     }
 
-    /// Returns when the picture changed, oldest first.
+    /// Returns the times at which the view changed, oldest first.
     pub(crate) fn times(&self) -> Vec<i64> {
         let reel = lock(&self.reel);
         reel.changes.iter().filter(|change| Picture::shows(&change.key)).map(|change| change.author.time_ms).collect()
     }
 
-    /// Returns the last revision that was written until a time.
+    /// Returns the last revision written at or before `time`.
     pub(crate) fn revision_at(&self, time: i64) -> u64 {
         let reel = lock(&self.reel);
         let written = reel.changes.partition_point(|change| change.author.time_ms <= time);
@@ -115,7 +115,7 @@ impl Film {
         self.news.subscribe()
     }
 
-    /// Waits until the film has a revision, or does not grow any more: the journal of a long run takes a while to read.
+    /// Waits until the timeline reaches `revision` or stops growing. The journal of a long run takes a while to read.
     pub async fn reaches(&self, revision: u64) {
         let mut news = self.news();
         while self.look(|picture| picture.revision) < revision {
@@ -125,26 +125,26 @@ impl Film {
         }
     }
 
-    /// Calls `look` with the latest picture.
-    pub fn look<T>(&self, look: impl FnOnce(&Picture) -> T) -> T {
-        look(&lock(&self.reel).latest)
+    /// Calls `f` with the latest view.
+    pub fn look<T>(&self, f: impl FnOnce(&Picture) -> T) -> T {
+        f(&lock(&self.reel).latest)
     }
 
-    /// Returns the first revision that can be shown, and the last.
+    /// Returns the range of revisions that can be shown.
     #[must_use]
     pub fn range(&self) -> RangeInclusive<u64> {
         lock(&self.reel).range()
     }
 
-    /// Returns when a revision was written, in milliseconds since 1970.
+    /// Returns when a revision was written, in Unix milliseconds.
     #[must_use]
     pub fn time_of(&self, revision: u64) -> Option<i64> {
         lock(&self.reel).change(revision).map(|change| change.author.time_ms)
     }
 
-    /// Calls `look` with the picture at a revision, and the change that made it. A revision that is not kept stands for the
-    /// nearest one. It may take long, and holds up nobody but others who look at the past.
-    pub fn look_at<T>(&self, revision: u64, look: impl FnOnce(&Picture, Option<&Change>) -> T) -> T {
+    /// Calls `f` with the view at `revision` and the change that produced it. A revision outside the retained range is
+    /// clamped. This can be slow, but it blocks only other readers of the past.
+    pub fn look_at<T>(&self, revision: u64, f: impl FnOnce(&Picture, Option<&Change>) -> T) -> T {
         let mut past = lock(&self.past);
         let (mut picture, way, change) = {
             let reel = lock(&self.reel);
@@ -156,13 +156,13 @@ impl Film {
             (picture, way, reel.change(revision).cloned())
         };
         way.wind(&mut picture);
-        let found = look(&picture, change.as_deref());
+        let found = f(&picture, change.as_deref());
         *past = Some(picture);
         found
     }
 
-    /// Returns the changes before a revision that its author had not been shown when it decided. `None` if it did not say
-    /// how far its caches were.
+    /// Returns the changes before `revision` that its author had not seen when it decided to write. Returns `None` if
+    /// the author did not report its cache revisions.
     #[must_use]
     pub fn unseen(&self, revision: u64) -> Option<Vec<Arc<Change>>> {
         let reel = lock(&self.reel);
@@ -170,7 +170,7 @@ impl Film {
         let shown = change.author.shown?;
         let earlier = reel.changes.range(..reel.place(revision.saturating_sub(1)));
         let is_unseen = |earlier: &&Arc<Change>| {
-            // The other writes of the same plan.
+            // Exclude the other writes of the same plan.
             let is_own = earlier.author.shown == Some(shown) && earlier.author.elected == change.author.elected;
             reached(&shown, &earlier.key).is_some_and(|reached| earlier.revision > reached) && !is_own
         };
@@ -179,7 +179,7 @@ impl Film {
         Some(unseen)
     }
 
-    /// Returns the next revision after this one, or the one before it, that changes what is shown.
+    /// Returns the next or previous revision that changes a displayed object.
     #[must_use]
     pub fn neighbour(&self, revision: u64, forwards: bool) -> Option<u64> {
         let reel = lock(&self.reel);
@@ -192,7 +192,8 @@ impl Film {
     }
 }
 
-/// Returns how far a cache was that holds this key; `None` if rollouts do not depend on it.
+/// Returns the revision that the author's cache for `key` had reached, or `None` if rollouts do not depend on that
+/// cache.
 fn reached(shown: &Shown, key: &str) -> Option<u64> {
     match key.split_once('/')?.0 {
         "pods" => Some(shown.pods),
@@ -211,7 +212,7 @@ fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
 impl Reel {
     fn take(&mut self, step: Step, player: &Player, most: usize) {
         match step {
-            // A state follows, and nothing leads back over the gap.
+            // A full state follows the gap, and replaces everything before it.
             Step::Missing(_) => {}
             Step::State => {
                 *self = Self::default();
@@ -243,7 +244,7 @@ impl Reel {
         first..=self.latest.revision
     }
 
-    /// Returns the number of changes up to a revision.
+    /// Returns the number of changes up to and including `revision`.
     fn place(&self, revision: u64) -> usize {
         self.changes.partition_point(|change| change.revision <= revision)
     }
@@ -280,7 +281,7 @@ impl Way {
 }
 
 fn size(change: &Change) -> usize {
-    // The value before it is that of an earlier change.
+    // The previous value is already counted with an earlier change.
     change.value.as_ref().map_or(0, |value| value.bytes.len()).saturating_add(change.key.len()).saturating_add(EACH)
 }
 
@@ -292,7 +293,7 @@ mod tests {
 
     use super::*;
 
-    /// A change that gives a node this name of its own in the cluster, or removes it.
+    /// Returns a change that writes the node `name`, or deletes it if `is_cordoned` is `None`.
     fn change(revision: u64, name: &str, previous: Option<&Value>, is_cordoned: Option<bool>) -> Change {
         let encoded = |is_cordoned| {
             let mut node = Node::default();
@@ -318,8 +319,8 @@ mod tests {
             let changes = film.unseen(revision)?;
             Some(changes.iter().map(|change| change.revision).collect::<Vec<_>>())
         };
-        assert_eq!(unseen(2), None, "it did not say");
-        assert_eq!(unseen(4), Some(vec![2]), "the third is of the same plan");
+        assert_eq!(unseen(2), None, "the author reported no cache revisions");
+        assert_eq!(unseen(4), Some(vec![2]), "revision 3 belongs to the same plan");
         assert_eq!(unseen(5), Some(vec![]));
     }
 

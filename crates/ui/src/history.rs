@@ -1,4 +1,4 @@
-//! The surroundings since the page was opened, so that the film shows processes and requests too.
+//! The history of the [`Environment`] since the UI started, so that the timeline can also show processes and requests.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -9,26 +9,26 @@ use crate::marks::What;
 use crate::surroundings::{Load, Surroundings, shown_as};
 use crate::users::{Backends, Note, PERIOD, Period, Trouble};
 
-/// How many periods a page shows: a minute.
+/// The number of periods that the UI shows: one minute.
 pub const SHOWN: usize = 120;
-/// How many periods are kept, an hour, and how many moments.
+/// How many periods (one hour) and environment snapshots are retained.
 const PERIODS: usize = 7_200;
 const MOMENTS: usize = 2_000;
-/// Failures begin anew after this many periods without one.
+/// A failure counts as a new outage after this many periods without failures.
 const QUIET: usize = 12;
 
-/// The past surroundings. All times are milliseconds since 1970.
+/// The past environments. All times are in Unix milliseconds.
 #[derive(Debug, Default)]
 pub struct History {
-    /// Each moment at which something changed, without commands and periods.
+    /// A snapshot for each time that the environment changed, without commands and periods.
     moments: VecDeque<(i64, Surroundings)>,
     periods: VecDeque<Period>,
-    /// The last leaders that were seen.
+    /// The last known leader of each role.
     leaders: BTreeMap<Role, MemberName>,
 }
 
 impl History {
-    /// Keeps the surroundings if they have changed, and returns what has happened.
+    /// Records the environment if it has changed, and returns the events that the change represents.
     pub fn note(&mut self, time: i64, now: &Surroundings) -> Vec<What> {
         let service = |around: &Surroundings| around.load.as_ref().map(|load| load.service.clone());
         let mut happened = match self.moments.back() {
@@ -50,8 +50,8 @@ impl History {
         happened
     }
 
-    /// Counts requests in the periods in which they were sent. Returns the end of the period in which failures began, if
-    /// they did.
+    /// Counts requests in the periods in which they were sent. If a new outage started, returns the end of its first
+    /// period.
     pub fn count(&mut self, notes: Vec<Note>, pods: &Backends<'_>, trouble: Option<&Trouble>) -> Option<i64> {
         let mut began = None;
         for (sent, answer) in notes {
@@ -77,7 +77,7 @@ impl History {
         began
     }
 
-    /// Returns the surroundings at a time; empty ones before the first that is kept.
+    /// Returns the environment at `time`, or an empty one if `time` is before the oldest snapshot.
     pub fn at(&self, time: i64) -> Surroundings {
         let mut earlier = self.moments.range(..self.moments.partition_point(|(at, _)| *at <= time)).rev().peekable();
         let mut around = earlier.peek().map(|(_, around)| around.clone()).unwrap_or_default();
@@ -97,7 +97,7 @@ impl History {
     }
 }
 
-/// Returns the members and nodes that have ended, were frozen, or run again.
+/// Returns an event for each member or node that stopped, was frozen, or resumed.
 fn outages(before: &Surroundings, now: &Surroundings) -> Vec<What> {
     let [before, now] = [before, now]
         .map(|around| around.outages().map(|(member, state)| (shown_as(member), state)).collect::<BTreeMap<_, _>>());
@@ -109,7 +109,7 @@ fn outages(before: &Surroundings, now: &Surroundings) -> Vec<What> {
     gone.chain(back).collect()
 }
 
-/// Returns the other faults that have begun or ended.
+/// Returns an event for each other fault that was injected or healed.
 fn faults(before: &Surroundings, now: &Surroundings) -> Vec<What> {
     let [before, now] = [before, now].map(|around| {
         let others = around.faults.iter().rev().filter(|fault| !fault.is_of_process());
@@ -136,7 +136,7 @@ mod tests {
     use crate::language::Language;
     use crate::picture::Picture;
 
-    /// Members by their names: `*` leads, and `-` has ended.
+    /// Builds an environment from member names. The suffix `*` marks a leader, and `-` a stopped member.
     fn around(members: &str) -> Surroundings {
         let standing = |word: &str| Standing {
             member: word.trim_end_matches(['*', '-']).parse().unwrap(),
@@ -158,7 +158,7 @@ mod tests {
             ("apiserver-0*- apiserver-1 kubelet-2 runtime-2", "apiserver-0 down"),
             ("apiserver-0- apiserver-1* kubelet-2 runtime-2-", "node-2 down, apiserver-1 takes over"),
             ("apiserver-0- apiserver-1* kubelet-2- runtime-2-", ""),
-            ("apiserver-0 apiserver-1* kubelet-2- runtime-2-", "apiserver-0 runs again"),
+            ("apiserver-0 apiserver-1* kubelet-2- runtime-2-", "apiserver-0 is running again"),
         ];
         for (time, (members, told)) in (10..).step_by(10).zip(moments) {
             let happened = history.note(time, &around(members));
@@ -175,7 +175,7 @@ mod tests {
         history.note(0, &Surroundings { load, ..Surroundings::default() });
         let mut count = |notes| history.count(notes, &Backends::of(&picture, "default/web"), None);
         assert_eq!(count(vec![(10, None), (20, None), (600, None), (600, Some(Ok("yes".to_owned())))]), None);
-        let late = |sent| vec![(sent, Some(Err("no answer within 5s".to_owned())))];
+        let late = |sent| vec![(sent, Some(Err("no response within 5s".to_owned())))];
         assert_eq!((count(late(10)), count(late(20))), (Some(499), None));
         let failed =
             |time| history.at(time).load.unwrap().periods.iter().map(|period| period.failed).collect::<Vec<_>>();

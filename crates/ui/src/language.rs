@@ -1,8 +1,9 @@
-//! The languages of the page. Each text stands in both where it is used, so that none can be forgotten.
+//! The languages of the UI. Each text is written in both languages where it is used, so a translation cannot be
+//! forgotten.
 
 use serde::Deserialize;
 
-/// A language of the page.
+/// A language of the UI.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 pub enum Language {
     /// English.
@@ -18,7 +19,7 @@ pub enum Language {
 pub type Text = [&'static str; 2];
 
 impl Language {
-    /// Returns its own of two texts.
+    /// Selects the text for this language.
     #[must_use]
     pub const fn of(self, [english, korean]: Text) -> &'static str {
         match self {
@@ -27,7 +28,7 @@ impl Language {
         }
     }
 
-    /// Translates the lab's description of a usual fault.
+    /// Translates the description of a common fault.
     #[must_use]
     pub fn fault(self, text: &str) -> String {
         let known =

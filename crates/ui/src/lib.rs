@@ -1,10 +1,13 @@
-//! The window: what a cluster does, at any revision, as a picture.
+//! The web UI and the terminal view, which show a cluster at any revision.
 //!
-//! `film` keeps the changes of the journal with their `marks`, and `picture` is the state at one of them. `surroundings` is all
-//! that the store does not know, and `history` keeps it; `users` sends the requests. `page` makes all this into markup in a
-//! `language`, with a `sentence` for each workload: pure functions. `server` serves it, `viewer` finds what changed,
-//! `recording` puts it into one file, and `door` says who may look. `act` is what users do, `hands` does it, and `lesson`
-//! leads them. `summary` puts a change into words. `terminal` draws the same picture for a terminal.
+//! - State: `timeline` stores the changes from the journal, with their `marks`, and `view` is the state at one
+//!   revision. `environment` holds what the store does not know, such as processes and faults, and `history` records it
+//!   over time. `load` sends requests to a Service.
+//! - Rendering: `page` turns the state into HTML in a `language`, with a `status_line` for each workload. `summary`
+//!   describes one change. `terminal` draws the same state in a terminal.
+//! - Serving: `server` has the routes, `auth` decides who has access, `viewer` computes the updates for each browser,
+//!   and `recording` exports the timeline as one file.
+//! - Interaction: `form` parses user actions, `actions` performs them, and `lesson` provides guided tutorials.
 
 mod act;
 mod door;

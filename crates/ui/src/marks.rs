@@ -1,4 +1,4 @@
-//! Marks on a time axis show rollouts, faults, takeovers and failures.
+//! Marks on the time axis for rollouts, faults, leader changes and failed requests.
 
 use std::collections::VecDeque;
 
@@ -8,44 +8,44 @@ use squall_process::journal::Change;
 use crate::language::{Language, say};
 use crate::picture::{Picture, tag};
 
-/// How many marks are kept.
+/// The maximum number of marks that are retained.
 const MOST: usize = 200;
 
-/// Something that happened.
+/// An event on the timeline.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
     /// The revision of the store at that time.
     pub revision: u64,
-    /// When, in milliseconds since 1970.
+    /// The time, in Unix milliseconds.
     pub time: i64,
     pub what: What,
 }
 
-/// The event that a mark stands for.
+/// The kind of event that a mark represents.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum What {
-    /// A workload began to roll out a version.
+    /// A workload started to roll out a version.
     Rollout { name: String, version: String },
-    /// A member, a node or a command has ended.
+    /// A member, node or command stopped.
     Down(String),
     /// A member or a node was frozen.
     Frozen(String),
-    /// A member or a node runs again.
+    /// A member or node is running again.
     Runs(String),
-    /// Another fault began, with its description.
+    /// Another kind of fault was injected. Holds its description.
     Broken(String),
-    /// It ended.
+    /// A fault was healed. Holds its description.
     Healed(String),
-    /// The cluster has noticed that a node is away.
+    /// The cluster marked a node as not ready.
     NodeLost(String),
-    /// A member has taken over.
+    /// A member became the leader.
     Leads(MemberName),
-    /// Requests began to fail.
+    /// Requests started to fail.
     Failures,
 }
 
 impl What {
-    /// Returns its sort in a word, and a sign for it.
+    /// Returns the CSS class and the symbol for the event.
     pub const fn sort(&self) -> (&'static str, &'static str) {
         match self {
             Self::Rollout { .. } => ("rollout", "▲"),
@@ -56,18 +56,18 @@ impl What {
         }
     }
 
-    /// Puts it into a few words.
+    /// Returns a short description of the event.
     pub fn words(&self, language: Language) -> String {
         match self {
             Self::Rollout { name, version } => say!(language, "{name} rolls out {version}", "{name} {version} 롤아웃"),
             Self::Down(name) => say!(language, "{name} down", "{name} 다운"),
             Self::Frozen(name) => say!(language, "{name} frozen", "{name} 일시 정지"),
-            Self::Runs(name) => say!(language, "{name} runs again", "{name} 복구"),
+            Self::Runs(name) => say!(language, "{name} is running again", "{name} 복구"),
             Self::Broken(fault) => language.fault(fault),
             Self::Healed(fault) => format!("{}: {}", language.of(["healed", "복구"]), language.fault(fault)),
-            Self::NodeLost(name) => say!(language, "{name} counts as not ready", "{name} NotReady 판정"),
+            Self::NodeLost(name) => say!(language, "{name} marked not ready", "{name} NotReady 판정"),
             Self::Leads(name) => say!(language, "{name} takes over", "{name} 리더 승계"),
-            Self::Failures => say!(language, "requests begin to fail", "요청 실패 시작"),
+            Self::Failures => say!(language, "requests start failing", "요청 실패 시작"),
         }
     }
 }
@@ -81,12 +81,12 @@ pub struct Marks {
 }
 
 impl Marks {
-    /// Returns all, oldest first.
+    /// Returns all marks, oldest first.
     pub fn all(&self) -> Vec<Mark> {
         self.all.iter().cloned().collect()
     }
 
-    /// Adds a mark. A takeover is seen both in the journal and at the members, and is marked once.
+    /// Adds a mark. A leader change is observed both in the journal and by polling, but is marked only once.
     pub fn add(&mut self, mark: Mark) {
         if let Some(known) = self.known(&mark.what) {
             self.all.remove(known);
@@ -103,7 +103,7 @@ impl Marks {
         (self.all.get(last)?.what == *what).then_some(last)
     }
 
-    /// Applies a change to a picture, and marks what it begins.
+    /// Applies a change to `view`, and adds marks for the events that the change starts.
     pub fn play(&mut self, change: &Change, picture: &mut Picture) {
         let key = &change.key;
         let revision = picture.deployments.get(key).map_or(0, |one| one.revision);
@@ -160,7 +160,7 @@ mod tests {
             let (key, author) = ("deployments.apps/default/web".into(), Author { elected, ..Author::default() });
             marks.play(&Change { revision, key, previous: None, value, author }, &mut picture);
         }
-        // The members show the same takeover a little later.
+        // Polling observes the same leader change a little later.
         marks.add(Mark { revision: 7, time: 0, what: What::Leads("controller-manager-1".parse().unwrap()) });
         let told =
             marks.all().into_iter().map(|mark| format!("{} {}", mark.revision, mark.what.words(Language::English)));

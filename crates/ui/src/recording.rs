@@ -1,4 +1,4 @@
-//! The film as one HTML file that plays without a server. It shows what a watcher sees.
+//! Exports the timeline as one HTML file that plays without a server. It shows the read-only view.
 
 use maud::{PreEscaped, html};
 use parking_lot::Mutex;
@@ -9,23 +9,23 @@ use crate::history::History;
 use crate::language::Language;
 use crate::page::{Audience, Delivery, Moment, Scene, Seat, Sent, document};
 
-/// The styles and the scripts of the page, by their names.
+/// The page's stylesheet and scripts, by file name.
 pub const ASSETS: [(&str, &str); 4] = [
     ("page.css", include_str!("../assets/page.css")),
     ("idiomorph.js", include_str!("../assets/idiomorph.min.js")),
     ("stage.js", include_str!("../assets/stage.js")),
     ("page.js", include_str!("../assets/page.js")),
 ];
-/// Takes the place of `page.js`.
+/// The script that replaces `page.js` in a recording.
 const PLAYER: &str = include_str!("../assets/player.js");
-/// The file loads nothing.
+/// The content security policy of a recording, which loads no external resources.
 const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline'; style-src 'unsafe-inline'; img-src data:";
 
-/// The least time between two frames in milliseconds, and how many frames there are at most.
+/// The minimum time between frames in milliseconds, and the maximum number of frames.
 const STEP: i64 = 250;
 const FRAMES: usize = 1_200;
 
-/// Makes the file. It takes a while.
+/// Renders the recording. This can be slow.
 pub fn record(film: &Film, history: &Mutex<History>, language: Language) -> String {
     let audience = Audience { language, seat: Seat::Watcher };
     let (marks, mut sent) = (film.marks(), Sent::default());
@@ -42,15 +42,15 @@ pub fn record(film: &Film, history: &Mutex<History>, language: Language) -> Stri
     let [(_, style), (_, morph), (_, stage), _] = ASSETS;
     let inside = html! {
         style { (PreEscaped(style)) }
-        // Without this sign, nothing in it can end its element.
+        // Escape `<`, so that the data cannot close the script element.
         script id="frames" type="application/json" { (PreEscaped(frames.to_string().replace('<', "\\u003c"))) }
         @for script in [morph, stage, PLAYER] { script { (PreEscaped(script)) } }
     };
     document(audience, Delivery::File { inside: &inside, policy: POLICY }).into_string()
 }
 
-/// Returns the times of the frames: the end of each step in which something changed. For a long film it returns every
-/// second or third one, and always the last.
+/// Returns the frame times: the end of each interval in which something changed. A long timeline is thinned out evenly,
+/// but always keeps its last frame.
 fn sampled(mut times: Vec<i64>) -> Vec<i64> {
     times.iter_mut().for_each(|time| *time += STEP - 1 - time.rem_euclid(STEP));
     times.sort_unstable();

@@ -1,7 +1,7 @@
-//! One sentence about a workload that is true at its moment: "stuck: config map settings is missing".
+//! A one-line status for a workload, like "stuck: config map settings is missing".
 //!
-//! The pods' states come first. `why` is asked about a workload only when it stands still, and its answer is used only
-//! as long as the workload is as it was then.
+//! The status is based on the pods' states first. `why` is queried only when a workload has stalled, and its
+//! explanation is used only while the workload stays unchanged.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -17,40 +17,40 @@ use crate::picture::{App, Picture, PodState, Stage};
 use crate::surroundings::{Answers, Surroundings};
 use crate::users::Recent;
 
-/// The least time between two questions, and the time after which an answer is old though nothing has changed.
+/// The minimum time between `why` queries, and the age at which an explanation is refreshed even if nothing changed.
 const PAUSE: Duration = Duration::from_secs(1);
 const OLD: Duration = Duration::from_secs(15);
-/// Questions about a large cluster take long: the pause is this many times as long.
+/// A query of a large cluster is slow, so wait this many times its duration before the next.
 const REST: u32 = 10;
 
-/// The gates of `why` that time alone does not open.
+/// The gates of `why` that do not resolve by themselves, with their descriptions.
 const CAUSES: [(&str, Text); 9] = [
     ("Image", ["the image cannot be pulled", "이미지를 가져올 수 없음"]),
     ("CrashLoop", ["a container keeps crashing", "컨테이너가 계속 비정상 종료됨"]),
     ("Config", ["a container's configuration is missing", "컨테이너 설정이 없음"]),
     ("Scheduling", ["a pod fits on no node", "파드를 배치할 노드가 없음"]),
-    ("SchedulingGates", ["a gate keeps a pod from the nodes", "스케줄링 게이트에 막힘"]),
-    ("ReplicaFailure", ["its pods are refused", "파드 생성이 거부됨"]),
+    ("SchedulingGates", ["a scheduling gate blocks a pod", "스케줄링 게이트에 막힘"]),
+    ("ReplicaFailure", ["its pods are rejected", "파드 생성이 거부됨"]),
     ("Claim", ["a claim is missing", "PVC가 없음"]),
     ("EarlierTemplate", ["a broken old pod is not replaced", "고장 난 이전 파드가 교체되지 않음"]),
     ("NewTemplate", ["a new pod does not become ready", "새 파드가 준비되지 않음"]),
 ];
 
-/// How things stand.
+/// The severity of a status.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Tone {
-    /// Somebody has to do something.
+    /// The user needs to act.
     Bad,
-    /// It waits for somebody, and no harm is done.
+    /// Waiting for the user, but nothing is broken.
     Held,
-    /// It changes by itself.
+    /// In progress.
     Moving,
-    /// All is as it should be.
+    /// Healthy.
     Good,
 }
 
 impl Tone {
-    /// Returns a word for it, and a sign.
+    /// Returns the CSS class and the symbol.
     pub const fn sort(self) -> (&'static str, &'static str) {
         match self {
             Self::Bad => ("bad", "✕"),
@@ -61,17 +61,17 @@ impl Tone {
     }
 }
 
-/// The state of a workload in words.
+/// The status of a workload as one line of text.
 #[derive(Debug)]
 pub struct Sentence<'a> {
     pub tone: Tone,
     pub says: String,
-    /// What `why` says about this state.
+    /// The explanation from `why` for this state.
     pub answer: Option<&'a Answer>,
 }
 
 impl<'a> Sentence<'a> {
-    /// Says how a workload stands. `requests` are those that its pods get, if they get any.
+    /// Describes a workload's status. `requests` are the recent requests to its pods, if any.
     pub fn of(app: &App<'_>, around: &'a Surroundings, requests: Option<&Recent<'_>>, language: Language) -> Self {
         let asked = around.answers.get(app.uid).filter(|(fingerprint, _)| *fingerprint == app.fingerprint());
         let answer = asked.map(|(_, answer)| answer);
@@ -85,7 +85,7 @@ impl<'a> Sentence<'a> {
             }
             _ => says,
         };
-        let Some(harm) = harm(app, around, requests, language) else { return Self { tone, says, answer } };
+        let Some(harm) = hidden_problem(app, around, requests, language) else { return Self { tone, says, answer } };
         let says = match tone {
             Tone::Good if app.desired > 0 => say!(language, "complete, but {harm}", "완료됐지만 {harm}"),
             Tone::Bad => say!(language, "{says}, and {harm}", "{says}, {harm}"),
@@ -94,19 +94,19 @@ impl<'a> Sentence<'a> {
         Self { tone: Tone::Bad, says, answer }
     }
 
-    /// Returns the answer of `why` without the times that it counts down: it is shown for longer than these hold.
+    /// Returns the explanation from `why` without its countdowns, which would go stale while it is displayed.
     pub fn reason(&self) -> Option<&str> {
         let answer = self.answer.filter(|answer| answer.gate != Some("MinReadySeconds"))?;
         answer.says.split("; its progress deadline is in ").next()
     }
 
-    /// Returns what to do, unless time may do it.
+    /// Returns the suggested fix, unless the workload may recover by itself.
     pub fn remedy(&self) -> Option<String> {
         self.answer.filter(|_| self.tone <= Tone::Held)?.remedy()
     }
 }
 
-/// Returns why a workload cannot go on.
+/// Returns why a workload is stuck.
 fn cause(app: &App<'_>, answer: Option<&Answer>, language: Language) -> Option<String> {
     if app.stage != Stage::InProgress {
         return None;
@@ -117,7 +117,7 @@ fn cause(app: &App<'_>, answer: Option<&Answer>, language: Language) -> Option<S
     let known = CAUSES.iter().find(|(gate, _)| answer.is_some_and(|answer| answer.gate == Some(gate)));
     let failing = app.pods.iter().find(|pod| pod.state == PodState::Failing && pod.version == app.version());
     match (known, failing) {
-        // A StatefulSet waits for each new pod, and most become ready.
+        // A StatefulSet waits for every new pod, so this gate is a problem only if a pod is failing.
         (Some((gate, text)), _) if *gate != "NewTemplate" || failing.is_some() => Some(language.of(*text).to_owned()),
         (_, Some(pod)) if app.kind != "Job" => {
             let status = &pod.says;
@@ -159,7 +159,7 @@ fn progress(app: &App<'_>, language: Language) -> (Tone, String) {
                 "일시 정지: {desired}개 중 {done}개가 {version} 실행 중"
             ),
         ),
-        (Stage::Complete, _) if desired == 0 => (Tone::Good, say!(language, "wants no pods", "파드 0개로 설정됨")),
+        (Stage::Complete, _) if desired == 0 => (Tone::Good, say!(language, "scaled to zero", "파드 0개로 설정됨")),
         (Stage::Complete, _) => (
             Tone::Good,
             say!(
@@ -169,7 +169,7 @@ fn progress(app: &App<'_>, language: Language) -> (Tone, String) {
             ),
         ),
         (Stage::InProgress, _) if is_unseen => {
-            (Tone::Moving, say!(language, "changed, and waits for a controller", "변경됨, 컨트롤러를 기다리는 중"))
+            (Tone::Moving, say!(language, "changed, waiting for a controller", "변경됨, 컨트롤러를 기다리는 중"))
         }
         (Stage::InProgress, _) if app.is_rolling => (
             Tone::Moving,
@@ -185,8 +185,8 @@ fn progress(app: &App<'_>, language: Language) -> (Tone, String) {
     }
 }
 
-/// Returns what is wrong that the workload's own status does not know.
-fn harm(app: &App<'_>, around: &Surroundings, requests: Option<&Recent<'_>>, language: Language) -> Option<String> {
+/// Returns a problem that the workload's own status does not show.
+fn hidden_problem(app: &App<'_>, around: &Surroundings, requests: Option<&Recent<'_>>, language: Language) -> Option<String> {
     if let Some(recent) = requests.filter(|recent| recent.lost > 0) {
         let is_broken = |version: &&&str| {
             !recent.answered.contains_key(**version) && app.pods.iter().any(|pod| pod.version == **version)
@@ -203,7 +203,7 @@ fn harm(app: &App<'_>, around: &Surroundings, requests: Option<&Recent<'_>>, lan
     Some(say!(language, "a pod is on {node}, which is down", "다운된 노드 {node}에 파드가 있음"))
 }
 
-/// Asks `why` whenever a workload stands still, and tells the answers.
+/// Queries `why` whenever a workload has stalled, and publishes the explanations.
 pub async fn keep_asking(film: &Film, client: &Client, answers: &watch::Sender<Answers>) {
     let (mut before, mut pause, mut looked) = (BTreeMap::new(), PAUSE, None);
     let mut asked: Option<(u64, Instant)> = None;
@@ -226,7 +226,7 @@ pub async fn keep_asking(film: &Film, client: &Client, answers: &watch::Sender<A
                     });
                     answers.send_replace(Answers::new(known.collect()));
                 }
-                Err(error) => tracing::debug!(%error, "cannot ask why workloads stand still"),
+                Err(error) => tracing::debug!(%error, "failed to explain stalled workloads"),
             }
             (asked, pause) = (Some((moved, start)), PAUSE.max(start.elapsed() * REST));
         }
@@ -234,7 +234,7 @@ pub async fn keep_asking(film: &Film, client: &Client, answers: &watch::Sender<A
     }
 }
 
-/// Returns the fingerprints of the workloads that are not complete, by their uids.
+/// Returns the fingerprints of the incomplete workloads, by UID.
 fn unsettled(picture: &Picture) -> BTreeMap<String, u64> {
     let open = picture.apps().into_iter().filter(|app| app.stage != Stage::Complete);
     open.map(|app| (app.uid.to_owned(), app.fingerprint())).collect()
@@ -249,7 +249,8 @@ mod tests {
 
     use super::*;
 
-    /// A Deployment of three pods that goes to v2, with ready pods of these versions and this status.
+    /// Returns a view of a three-pod Deployment that is updating to v2, with ready pods of these versions and this
+    /// status.
     fn picture(versions: &[u8], status: &Value) -> Picture {
         let template = |version| json!({"spec": {"containers": [{"image": format!("a:v{version}")}]}});
         let meta = |uid: &str, owner: &str, revision: u8| {

@@ -1,4 +1,5 @@
-//! Serves the page: what is live as a stream of events, the past as answers, and the acts of users as forms.
+//! The UI's HTTP server. Live updates are server-sent events, past revisions are GET requests, and user actions are
+//! form posts.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -32,44 +33,44 @@ use crate::recording::{ASSETS, record};
 use crate::surroundings::Surroundings;
 use crate::viewer::Viewer;
 
-/// The longest form.
+/// The maximum size of a form, in bytes.
 const LONGEST: usize = 16 << 10;
-/// A proxy or a browser may end a stream on which nothing comes.
+/// The keep-alive interval. A proxy or browser may close an idle stream.
 const KEPT_ALIVE: Duration = Duration::from_secs(10);
-/// How long a card waits for the answer of `why`.
+/// How long a card waits for an explanation from `why`.
 const PATIENCE: Duration = Duration::from_secs(1);
-/// The page loads nothing from elsewhere, and runs no script but its own.
+/// The content security policy: no external resources, and no scripts but the page's own.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; \
                       form-action 'self'; frame-ancestors 'none'; base-uri 'none'";
 
-/// Everything that the page shows and does.
+/// The shared state of the HTTP handlers.
 pub struct Page {
-    /// Lets browsers in.
+    /// Authenticates browsers.
     pub door: Door,
-    /// The link that only watches.
+    /// The link to the read-only view.
     pub gallery: String,
-    /// Has a permit for each browser that may watch.
+    /// Limits the number of read-only browsers.
     pub watchers: Arc<Semaphore>,
     /// The changes of the store.
     pub film: Arc<Film>,
-    /// The past surroundings.
+    /// The past environments.
     pub history: parking_lot::Mutex<History>,
-    /// The surroundings of the store.
+    /// The current environment.
     pub around: watch::Receiver<Surroundings>,
-    /// Carries out the acts of users.
+    /// Sends user actions to the action runner.
     pub hands: mpsc::Sender<ActRequest>,
     /// Reads objects at a revision.
     pub client: Client,
-    /// Called with a new link whenever one was used.
+    /// Called with a new link each time that a link is used.
     pub opened: Box<dyn Fn(&str) + Send + Sync>,
 }
 
-/// Binds an address for the page.
+/// Binds a listener for the UI.
 pub async fn bind(address: SocketAddr) -> anyhow::Result<TcpListener> {
     TcpListener::bind(address).await.with_context(|| format!("listening on {address}"))
 }
 
-/// Serves the page until it is dropped; at the shared address, only for watching.
+/// Serves the UI until the future is dropped. The `shared` listener serves only the read-only view.
 pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, page: Arc<Page>) -> anyhow::Result<()> {
     let room = page.door.path();
     let driven = shown(&room, Seat::Driver)
@@ -80,7 +81,7 @@ pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, page: Arc
         .layer(DefaultBodyLimit::max(LONGEST))
         .route("/open", get(open))
         .layer(middleware::from_fn_with_state(page.clone(), own_origin));
-    // Its path is its key, under whatever name the machine is reached.
+    // The secret path is the only credential, so the read-only view works under any host name.
     let watched = shown(&page.door.gallery(), Seat::Watcher);
     let whole = |routes: Router<Arc<Page>>| {
         let routes = routes.fallback(|| async { refused(Refusal::Stranger) });
@@ -94,7 +95,7 @@ pub async fn serve(listener: TcpListener, shared: Option<TcpListener>, page: Arc
     served.context("serving the page")
 }
 
-/// The routes below a path that change nothing.
+/// Returns the read-only routes under `path`.
 fn shown(path: &str, seat: Seat) -> Router<Arc<Page>> {
     let at = |rest: &str| format!("{path}{rest}");
     let assets = ASSETS.into_iter().fold(Router::new(), |routes, (name, text)| {
@@ -156,15 +157,15 @@ async fn open(State(page): State<Arc<Page>>, Query(Opened { key }): Query<Opened
 struct Asks {
     #[serde(default)]
     lang: Language,
-    /// `next` or `previous`: the revision beside the named one that changes what is shown.
+    /// `next` or `previous`, to select the adjacent revision that changes a displayed object.
     #[serde(default)]
     step: String,
-    /// The key of an object, or the name of another thing on the stage.
+    /// The store key of an object, or the name of another element of the cluster diagram.
     #[serde(default)]
     key: String,
-    /// The revision of a card in the past.
+    /// The revision, for a card in the past.
     revision: Option<u64>,
-    /// The time within a revision: processes come and go without a write.
+    /// The time within a revision. Processes can start and stop without a write.
     time: Option<i64>,
 }
 
@@ -177,7 +178,7 @@ async fn document((State(page), Extension(seat), Query(asks)): Asked) -> Respons
 
 async fn live((State(page), Extension(seat), Query(asks)): Asked) -> Response {
     let Ok(permit) = (seat == Seat::Watcher).then(|| page.watchers.clone().try_acquire_owned()).transpose() else {
-        return (StatusCode::TOO_MANY_REQUESTS, "too many browsers watch this page").into_response();
+        return (StatusCode::TOO_MANY_REQUESTS, "too many read-only viewers").into_response();
     };
     let viewer = Viewer::of(page.film.clone(), page.around.clone(), Audience { language: asks.lang, seat });
     let news = futures_util::stream::unfold((viewer, permit), |(mut viewer, permit)| async move {
@@ -208,7 +209,7 @@ async fn past(Path(revision): Path<u64>, (State(page), Extension(seat), Query(as
 
 async fn card((State(page), Extension(seat), Query(asks)): Asked) -> Response {
     let audience = Audience { language: asks.lang, seat };
-    // Processes and lines have no answer, and without a quorum nothing has. The card says the rest all the same.
+    // Processes and links have no explanation, and without a quorum nothing has one. The card is shown anyway.
     let answer = tokio::time::timeout(PATIENCE, explain(&page, asks.revision, &asks.key))
         .await
         .ok()
@@ -230,14 +231,14 @@ async fn recording(State(page): State<Arc<Page>>, Query(asks): Query<Asks>) -> R
     wound(move || (saved, Html(record(&page.film, &page.history, asks.lang)))).await
 }
 
-/// Answers from a thread of its own: winding the film over many changes takes a while.
+/// Runs `render` on a blocking thread, because seeking across many changes is slow.
 async fn wound<T: IntoResponse + Send + 'static>(look: impl FnOnce() -> T + Send + 'static) -> Response {
     let looked = tokio::task::spawn_blocking(look).await;
     looked.map_err(|error| (StatusCode::INTERNAL_SERVER_ERROR, error.to_string())).into_response()
 }
 
 impl Page {
-    /// Calls `look` with the scene at a revision, with that revision and with its time.
+    /// Calls `render` with the context at a revision, the actual revision and its time.
     fn look_at<T>(
         &self,
         revision: u64,
@@ -266,27 +267,27 @@ async fn why(State(page): State<Arc<Page>>, Path(revision): Path<u64>, Query(ask
 
 /// Explains what an object was waiting for at a revision, or is now.
 async fn explain(page: &Page, revision: Option<u64>, key: &str) -> anyhow::Result<Answer> {
-    let (collection, rest) = key.split_once('/').context("the key names no object")?;
+    let (collection, rest) = key.split_once('/').context("the key does not refer to an object")?;
     let (namespace, name) = rest.split_once('/').unwrap_or(("", rest));
     let (plural, group) = collection.split_once('.').unwrap_or((collection, ""));
     let kind = Kind::find(group, plural)
         .filter(|kind| squall_why::explains(kind.stored()))
-        .context("nothing explains this kind")?;
+        .context("this kind cannot be explained")?;
     let client = revision.map_or_else(|| page.client.clone(), |revision| page.client.at(revision));
     let object = Object::from_any(&client.get(&ResourceRef::object(kind, namespace, name), "").await?)?;
     let time = revision.and_then(|revision| page.film.time_of(revision));
     let time = time.and_then(|time| Timestamp::from_millisecond(time).ok()).unwrap_or_else(Timestamp::now);
-    squall_why::explain_at(&client, &object, time).await?.context("nothing explains this kind")
+    squall_why::explain_at(&client, &object, time).await?.context("this kind cannot be explained")
 }
 
 async fn act(State(page): State<Arc<Page>>, Submitted(form): Submitted<Form>) -> Response {
-    let act = match form.act() {
-        Ok(act) => act,
+    let action = match form.act() {
+        Ok(action) => action,
         Err(problem) => return (StatusCode::UNPROCESSABLE_ENTITY, problem).into_response(),
     };
     let (answer, done) = oneshot::channel();
-    let gone = || (StatusCode::SERVICE_UNAVAILABLE, "the page is about to end").into_response();
-    if page.hands.send((act, answer)).await.is_err() {
+    let gone = || (StatusCode::SERVICE_UNAVAILABLE, "the UI is shutting down").into_response();
+    if page.hands.send((action, answer)).await.is_err() {
         return gone();
     }
     match done.await {

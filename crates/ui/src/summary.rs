@@ -1,4 +1,4 @@
-//! A change of the journal in words: who did what to which fields.
+//! Describes a journal change: its author, and the fields that it changed.
 
 use serde_json::Value as Json;
 use squall_api::author::Author;
@@ -6,24 +6,24 @@ use squall_api::difference::{Difference, differences};
 use squall_api::{Error, Kind, Object};
 use squall_process::journal::{Change, Value};
 
-/// The longest value that is shown.
+/// The maximum displayed length of a value, in characters.
 const LONGEST: usize = 60;
 /// Fields that change with every write.
 const ALWAYS: [&str; 2] = ["metadata.resourceVersion", "metadata.managedFields"];
 
-/// A change in words.
+/// A summary of a change.
 #[derive(Debug)]
 pub struct Summary {
     /// `created`, `changed` or `deleted`.
     pub did: &'static str,
-    /// The object after it.
+    /// The object after the change.
     pub after: Option<Json>,
-    /// The fields that it changed, if it changed an object.
+    /// The changed fields, if the change was an update.
     pub fields: Vec<Difference>,
 }
 
 impl Summary {
-    /// Compares the objects before and after a change. It does not compare objects of an unknown kind.
+    /// Compares the object before and after a change. Objects of an unknown kind are not compared.
     pub fn of(kind: Option<Kind>, change: &Change) -> Result<Self, Error> {
         let json = |value: &Option<Value>| match (kind, value) {
             (Some(kind), Some(value)) => Ok(Some(Object::decode(kind, &value.bytes)?.to_json())),
@@ -42,13 +42,13 @@ impl Summary {
         Ok(Self { did, after, fields })
     }
 
-    /// Returns the fields that do not change with every write, in words.
+    /// Describes the changed fields, except those that change with every write.
     pub fn notable(&self) -> impl Iterator<Item = String> {
         self.fields.iter().filter(|field| !ALWAYS.contains(&field.path.as_str())).map(in_words)
     }
 }
 
-/// Names the writer: the process of an elected leader, or the user.
+/// Names the author of a change: the elected leader's process, or the user.
 #[must_use]
 pub fn writer(author: &Author) -> String {
     let writer = author.elected.as_ref().map_or(&author.user, |election| &election.holder);

@@ -1,4 +1,4 @@
-//! All that the store does not know: the processes, the faults in force, the commands that were run, the load.
+//! The state outside the store: processes, active faults, commands that were run, and load.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
@@ -14,41 +14,41 @@ use tokio::time::sleep;
 
 use crate::users::Period;
 
-/// The time between two looks at the members while something happens, and otherwise.
+/// The interval between polls of the members after a recent change, and when idle.
 const ALERT: Duration = Duration::from_millis(200);
 const CALM: Duration = Duration::from_secs(3);
-/// The time between two glances at their processes, which costs them nothing.
+/// The interval between checks of the members' process states, which sends them no requests.
 const GLANCE: Duration = Duration::from_millis(500);
-/// How long after a change more are expected.
+/// How long after a change to keep polling at the short interval.
 const AFTERMATH: Duration = Duration::from_secs(5);
 
-/// What `why` has answered, by the uid of the workload, with the fingerprint that the workload had.
+/// The explanations from `why` by workload UID, each with the workload's fingerprint at the time.
 pub type Answers = Arc<BTreeMap<String, (u64, Answer)>>;
 
-/// The surroundings of the store at one moment.
+/// The state outside the store at one point in time.
 #[derive(Debug, Clone, Default)]
 pub struct Surroundings {
     /// Every member.
     pub members: Vec<Standing>,
-    /// Whether the lines between members can be cut.
+    /// Whether the links between members can be cut.
     pub has_links: bool,
-    /// Every fault in force.
+    /// Every active fault.
     pub faults: Vec<Injected>,
-    /// The errors for kinds that the user may not read in a cluster that is not Squall's.
+    /// The errors for the kinds that the user may not read in an external cluster.
     pub left_out: Vec<String>,
-    /// The commands that were run from the page, oldest first.
+    /// The commands that were run from the UI, oldest first.
     pub commands: Vec<Command>,
     /// The requests to a service, if there are any.
     pub load: Option<Load>,
     /// The number of the lesson's current step; `None` if there is no lesson.
     pub lesson: Option<usize>,
-    /// Which lesson it is, and what its step waits for.
+    /// The current lesson, and what its step is waiting for.
     pub course: (Course, Phase),
-    /// Why workloads stand still.
+    /// The explanations for stalled workloads.
     pub answers: Answers,
 }
 
-/// Looks at the members again and again, and tells what it sees. After an act, it looks at once.
+/// Polls the members and publishes their state. Polls immediately when `poll_now` is notified.
 pub async fn keep_looking(folder: &Path, client: &Client, seen: &watch::Sender<Surroundings>, acted: &Notify) {
     let mut stirred = Instant::now();
     loop {
@@ -59,7 +59,7 @@ pub async fn keep_looking(folder: &Path, client: &Client, seen: &watch::Sender<S
                 }
                 seen.send_replace(found);
             }
-            Err(error) => tracing::warn!(error = format!("{error:#}"), "cannot look at the cluster"),
+            Err(error) => tracing::warn!(error = format!("{error:#}"), "failed to poll the cluster"),
         }
         let pause = if stirred.elapsed() < AFTERMATH { ALERT } else { CALM };
         tokio::select! {
@@ -70,54 +70,54 @@ pub async fn keep_looking(folder: &Path, client: &Client, seen: &watch::Sender<S
     }
 }
 
-/// Returns when a process is not in the state in which it was seen last.
+/// Completes when a process is no longer in its last polled state.
 async fn until_one_changes(folder: &Path, seen: &watch::Sender<Surroundings>) {
     sleep(GLANCE).await;
-    // The next look says why it cannot be opened.
+    // The next poll reports why the cluster cannot be opened.
     let Ok(cluster) = Cluster::open(folder, Lifetime::Detached) else { return };
     while seen.borrow().members.iter().all(|one| cluster.state(one.member).0 == one.state) {
         sleep(GLANCE).await;
     }
 }
 
-/// A command that was run from the page.
+/// A command that was run from the UI.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Command {
-    /// Its number.
+    /// The command's ID.
     pub id: u64,
-    /// Its words after `squall`, as the user typed them.
+    /// The arguments after `squall`, as the user typed them.
     pub line: String,
-    /// The end of its output.
+    /// The tail of the output.
     pub output: String,
-    /// Its exit code; `None` while it runs.
+    /// The exit code, or `None` while the command is running.
     pub code: Option<i32>,
 }
 
 /// A lesson.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Course {
-    /// Chapter 9: an update that a client drives, and one that is declared.
+    /// Compares a client-driven update with a Deployment.
     #[default]
     Chapter,
-    /// The reader's own manifests under `squall test`.
+    /// Runs `squall test` on the user's manifests.
     Manifests,
 }
 
-/// A step of a lesson waits for the reader or for the cluster.
+/// What a lesson step is waiting for. The variant names appear in the page as `data-phase`.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Phase {
-    /// For the reader.
+    /// Waiting for the user to press the button.
     #[default]
     Reading,
-    /// For the cluster: the button was pressed.
+    /// Waiting for the cluster after the button was pressed.
     Doing,
-    /// For the reader, since the cluster is not as the text says any more.
+    /// Waiting for the user, because the cluster has left the state that the step describes.
     Astray,
-    /// For the cluster: the earlier steps are done again.
+    /// Waiting for the cluster while the earlier steps are replayed.
     SettingUp,
 }
 
-/// Requests that users send to a service.
+/// The requests that are sent to a Service.
 #[derive(Debug, Clone, Default)]
 pub struct Load {
     /// `namespace/name` of the service.
@@ -127,14 +127,14 @@ pub struct Load {
 }
 
 impl Surroundings {
-    /// Looks at the members of the cluster in a folder. It is opened anew: it may have been scaled.
+    /// Polls the members of the cluster in `dir`. The cluster is reopened each time, because it may have been scaled.
     pub async fn of(folder: &Path, client: &Client) -> anyhow::Result<Self> {
         let cluster = Cluster::open(folder, Lifetime::Detached)?;
         let (members, faults) = tokio::join!(cluster.standings(client), in_force(&cluster));
         Ok(Self { members, faults, has_links: cluster.options().links, ..Self::default() })
     }
 
-    /// Returns the leader among the members of a role: one that runs, and of apiservers one that a quorum follows.
+    /// Returns the running leader among the members of a role. An apiserver must also have a quorum.
     #[must_use]
     pub fn leader(&self, role: Role) -> Option<&Standing> {
         let leads = |one: &&Standing| {
@@ -157,7 +157,7 @@ impl Surroundings {
     /// Returns the processes that are stopped or frozen.
     pub(crate) fn outages(&self) -> impl Iterator<Item = (MemberName, ProcessState)> {
         let own = self.members.iter().map(|one| (one.member, one.state));
-        // A node that shares a process is no member.
+        // A node of a multi-node kubelet is not a member, so its outage appears only as a fault.
         let is_shared =
             |fault: &&Injected| fault.is_of_process() && self.members.iter().all(|one| one.member != fault.member);
         let shared = self.faults.iter().filter(is_shared).map(|fault| (fault.member, ProcessState::Stopped));
@@ -171,12 +171,12 @@ impl Surroundings {
         self.outages().find(|(member, _)| is_it(*member)).map_or(ProcessState::Running, |(_, state)| state)
     }
 
-    /// Whether the containers of a node are gone or frozen.
+    /// Returns whether a node's containers are stopped or frozen.
     pub(crate) fn is_down(&self, node: &str) -> bool {
         self.state_on(node, Role::Runtime) != ProcessState::Running
     }
 
-    /// Whether the members and the faults are drawn as those of another moment.
+    /// Returns whether the members and faults would be drawn the same as those of `other`.
     pub(crate) fn looks_like(&self, other: &Self) -> bool {
         let member = |one: &Standing| {
             (one.member, one.state, one.role, one.status.as_ref().map(|status| (status.term, status.ready)))
@@ -186,7 +186,7 @@ impl Surroundings {
     }
 }
 
-/// Returns the name under which a member is shown: the kubelet and the runtime of a node are that node.
+/// Returns the display name of a member. A kubelet and its runtime are both shown as their node.
 pub fn shown_as(member: MemberName) -> String {
     match member.role {
         Role::Kubelet | Role::Runtime => format!("node-{}", member.index),

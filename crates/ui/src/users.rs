@@ -1,7 +1,7 @@
-//! The users of a service: requests at a steady rate, and what became of them.
+//! Sends requests to a Service at a steady rate, and records the outcomes.
 //!
-//! Each request leaves on time, whatever became of the earlier ones. Clients that waited for their answers would send few
-//! requests into an outage, and make it look small.
+//! Each request is sent on schedule, even if earlier ones are still pending. Clients that waited for responses would
+//! send few requests during an outage, and understate it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::net::SocketAddr;
@@ -16,50 +16,50 @@ use tokio::time::{MissedTickBehavior, interval};
 
 use crate::picture::{Picture, Pod, PodState};
 
-/// Requests a second.
+/// The number of requests per second.
 pub const RATE: u32 = 100;
 /// The length of a period in milliseconds.
 pub const PERIOD: i64 = 500;
-/// How many of the latest periods make the present, and in how many of these an answer may still be on its way.
+/// The number of periods that count as recent, and the number of those in which a pending request is not yet lost.
 const RECENT: usize = 6;
 const FRESH: usize = 2;
-/// How many pods and reasons a period tells apart.
+/// The maximum number of distinct pods and failure reasons tracked per period.
 const NAMED: usize = 48;
-/// How many words of an answer are looked through for the name of a pod.
+/// How many words of a response are searched for a pod name.
 const WORDS: usize = 32;
 
-/// The requests that were sent in a short time.
+/// The requests sent in one period.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Period {
-    /// Its beginning, in milliseconds since 1970.
+    /// The start time, in Unix milliseconds.
     pub start: i64,
-    /// The number of requests, with those that still wait.
+    /// The number of requests sent, including pending ones.
     pub sent: usize,
-    /// The number of answers by version; by an empty one if it is not known.
+    /// The number of successful responses by version. The key is empty if the version is unknown.
     pub answered: BTreeMap<String, usize>,
-    /// The number of requests without a good answer.
+    /// The number of failed requests.
     pub failed: usize,
-    /// The same by what the user saw, and by the version that answered so.
+    /// The number of failures by error and responding version.
     pub reasons: BTreeMap<(String, String), usize>,
-    /// Whether the last answer was good, for each pod that named itself.
+    /// For each pod that named itself in a response, whether its last response succeeded.
     pub pods: BTreeMap<String, bool>,
-    /// What was the matter with the service's pods meanwhile.
+    /// A problem with the Service's pods during the period.
     pub meanwhile: Option<Trouble>,
 }
 
 /// A state of a service's pods in which requests may fail.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Trouble {
-    /// None is ready.
+    /// No pod is ready.
     NoPod,
-    /// One that counts as ready is on this node, which is down.
+    /// A pod that counts as ready is on this node, which is down.
     DeadNode(String),
-    /// One was told to end.
+    /// A pod is terminating.
     Ending,
 }
 
 impl Period {
-    /// Returns the number of requests that have no answer yet.
+    /// Returns the number of pending requests.
     pub fn waiting(&self) -> usize {
         self.sent.saturating_sub(self.answered.values().sum::<usize>() + self.failed)
     }
@@ -79,7 +79,7 @@ impl Period {
                 self.failed += 1;
                 let reason = match problem.split_once(':') {
                     Some((status, _)) if status.starts_with("HTTP") => (status.to_owned(), version),
-                    // Without an answer, nobody knows which pod the request was for.
+                    // Without a response, the target pod is unknown.
                     _ => {
                         let root = problem.rsplit(": ").next().and_then(|root| root.split(" (os error").next());
                         (root.unwrap_or_default().to_owned(), String::new())
@@ -96,7 +96,7 @@ impl Period {
 /// The pods of a service.
 pub struct Backends<'a> {
     by_name: BTreeMap<&'a str, &'a Pod>,
-    /// The version of them all; empty if they differ.
+    /// The version of all serving pods, or empty if their versions differ.
     version: &'a str,
 }
 
@@ -112,7 +112,7 @@ impl<'a> Backends<'a> {
         Self { by_name, version }
     }
 
-    /// Returns what is the matter with them.
+    /// Returns a problem with the pods that can make requests fail.
     pub fn trouble(&self, is_down: impl Fn(&str) -> bool) -> Option<Trouble> {
         let of_state = |state| self.by_name.values().filter(move |pod| pod.state == state);
         match of_state(PodState::Ready).find(|pod| is_down(&pod.node)) {
@@ -123,21 +123,21 @@ impl<'a> Backends<'a> {
     }
 }
 
-/// The requests of the last seconds.
+/// The requests of the last few seconds.
 #[derive(Debug, Default)]
 pub struct Recent<'a> {
-    /// The number of good answers by version.
+    /// The number of successful responses by version.
     pub answered: BTreeMap<&'a str, usize>,
-    /// The number of bad answers by version.
+    /// The number of error responses by version.
     pub refused: BTreeMap<&'a str, usize>,
     /// The number of requests that failed, or that have waited too long.
     pub lost: usize,
-    /// Whether the last answer was good, for each pod that named itself.
+    /// For each pod that named itself in a response, whether its last response succeeded.
     pub pods: BTreeMap<&'a str, bool>,
 }
 
 impl<'a> Recent<'a> {
-    /// Sums up the latest periods.
+    /// Aggregates the latest periods.
     pub fn of(periods: &'a VecDeque<Period>) -> Self {
         let mut recent = Self::default();
         for (age, period) in periods.iter().rev().take(RECENT).enumerate().rev() {
@@ -153,12 +153,12 @@ impl<'a> Recent<'a> {
         recent
     }
 
-    /// Returns the number of good answers.
+    /// Returns the number of successful responses.
     pub fn served(&self) -> usize {
         self.answered.values().sum()
     }
 
-    /// Returns the per cent of requests that were lost: 0 only for none, and 100 only for all.
+    /// Returns the percentage of lost requests. It is 0 only if none were lost, and 100 only if all were.
     pub fn percent_lost(&self) -> usize {
         match (self.lost, self.served()) {
             (0, _) => 0,
@@ -168,10 +168,10 @@ impl<'a> Recent<'a> {
     }
 }
 
-/// A request that was sent at a time, and its outcome once it has one.
+/// The time at which a request was sent, and its outcome once it is known.
 pub type Note = (i64, Option<Result<String, String>>);
 
-/// Users who send requests until they are dropped.
+/// Sends requests to a Service until it is dropped.
 pub struct Users {
     /// The service: `namespace/name`.
     pub service: String,
@@ -181,7 +181,7 @@ pub struct Users {
 }
 
 impl Users {
-    /// Begins to send requests to a service.
+    /// Starts sending requests to a Service.
     pub fn of(service: String, address: SocketAddr) -> Self {
         let (address, notes) = (Arc::new(Mutex::new(Some(address))), Arc::default());
         let (known, host) = (address.clone(), service.rsplit('/').next().unwrap_or_default());
@@ -190,14 +190,14 @@ impl Users {
         Self { service, address, notes, _sending: sending }
     }
 
-    /// Returns what has happened since the last time, and looks the service up again, as a name server would.
+    /// Returns the records since the last call, and resolves the Service's address again, as DNS would.
     pub fn notes(&self, picture: &Picture) -> Vec<Note> {
         *self.address.lock() = picture.service(&self.service).and_then(|service| service.address.clone().ok());
         std::mem::take(&mut self.notes.lock())
     }
 }
 
-/// The timeout of a request bounds how many are under way.
+/// Sends requests forever. The request timeout bounds the number in flight.
 async fn send(to: Destination, notes: Arc<Mutex<Vec<Note>>>) {
     let (mut tick, mut requests) = (interval(Duration::from_secs(1) / RATE), JoinSet::new());
     tick.set_missed_tick_behavior(MissedTickBehavior::Skip);
@@ -228,8 +228,8 @@ mod tests {
         let percent = |periods: &[Period]| Recent::of(&periods.iter().cloned().collect()).percent_lost();
         assert_eq!(percent(&[period(50, 0), period(25, 0), period(25, 0)]), 0);
         assert_eq!(percent(&[period(25, 0), period(25, 0), period(50, 0)]), 20);
-        assert_eq!(percent(&[period(49, 1), period(50, 0), period(50, 0)]), 1, "one failure shows");
-        assert_eq!(percent(&[period(1, 49), period(0, 50), period(0, 50)]), 99, "and so does one answer");
+        assert_eq!(percent(&[period(49, 1), period(50, 0), period(50, 0)]), 1, "a single failure is visible");
+        assert_eq!(percent(&[period(1, 49), period(0, 50), period(0, 50)]), 99, "a single success is visible");
         assert_eq!(percent(&[period(0, 50)]), 100);
     }
 }

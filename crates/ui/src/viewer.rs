@@ -1,4 +1,4 @@
-//! A browser that looks at the live page: it waits for news, and is sent the elements that changed.
+//! The live update stream of one browser: waits for changes, and yields the elements that changed.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -10,51 +10,51 @@ use crate::film::Film;
 use crate::page::{Audience, Moment, Scene, Sent};
 use crate::surroundings::Surroundings;
 
-/// The shortest time between two changes of the page.
+/// The minimum time between updates.
 const PAUSE: Duration = Duration::from_millis(100);
-/// A large picture takes long to draw: the pause is this many times as long.
+/// A large view is slow to render, so wait this many times the render time before the next update.
 const REST: u32 = 5;
-/// How far the end of the slider may be behind while nothing that is shown changes.
+/// How many revisions the end of the slider may lag while no displayed object changes.
 const BEHIND: u64 = 20;
 
-/// The changes of the page.
+/// An update to the page.
 #[derive(Debug, Serialize)]
 pub struct News {
-    /// The first revision that the film can show.
+    /// The first revision that the timeline can show.
     first: u64,
-    /// The last one.
+    /// The last revision.
     last: u64,
-    /// The elements that changed: the id and the markup of each.
+    /// The ID and markup of each element that changed.
     parts: Vec<(String, String)>,
 }
 
-/// A browser that looks at the live page.
+/// The state of one browser's live stream.
 pub struct Viewer {
     film: Arc<Film>,
     news: watch::Receiver<u64>,
     around: watch::Receiver<Surroundings>,
     audience: Audience,
     sent: Sent,
-    /// The last revision that it was told of.
+    /// The last revision that was sent to the browser.
     last: u64,
-    /// The last one that changed what it was shown.
+    /// The last revision that changed a displayed object.
     moved: u64,
-    /// How long the last picture took; `None` before the first.
+    /// How long the last render took, or `None` before the first.
     took: Option<Duration>,
 }
 
 impl Viewer {
-    /// A browser that has not been sent anything.
+    /// Creates the stream for a browser that has not received anything yet.
     pub fn of(film: Arc<Film>, around: watch::Receiver<Surroundings>, audience: Audience) -> Self {
         Self { news: film.news(), film, around, audience, sent: Sent::default(), last: 0, moved: 0, took: None }
     }
 
-    /// Waits for news. Returns `None` at the end.
+    /// Waits for the next update. Returns `None` when the UI shuts down.
     pub async fn next(&mut self) -> Option<News> {
         loop {
             if let Some(took) = self.took {
                 tokio::time::sleep(PAUSE.max(took.saturating_mul(REST))).await;
-                // Most writes of an idle cluster renew Leases.
+                // Most writes in an idle cluster only renew Leases, so wait for a visible change.
                 let is_news = |_: &u64| self.film.moved() != self.moved;
                 let changed = tokio::select! {
                     changed = self.news.wait_for(is_news) => changed.map(drop),

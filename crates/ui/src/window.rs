@@ -1,4 +1,4 @@
-//! The web page of a running cluster.
+//! The web UI of a running cluster.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -15,41 +15,41 @@ use crate::sentence::keep_asking;
 use crate::server::{Page, bind, serve};
 use crate::surroundings::{Answers, Surroundings, keep_looking};
 
-/// How many requests to do something may wait.
+/// The maximum number of queued actions.
 const WAITING: usize = 16;
-/// How many browsers may watch at once.
+/// The maximum number of concurrent read-only browsers.
 const WATCHERS: usize = 64;
 
-/// The web page of a cluster, which listens and is not served yet.
+/// The web UI of a cluster. It is bound to a port, and starts serving with [`Self::serve`].
 pub struct Window {
     listener: TcpListener,
-    /// Listens for those who watch from other machines.
+    /// The listener for read-only viewers on other machines.
     shared: Option<TcpListener>,
-    /// The address in the link that only watches.
+    /// The address in the read-only link.
     watched: SocketAddr,
     door: Door,
     cluster: Cluster,
 }
 
 impl Window {
-    /// Binds a port of the loopback interface; 0 for any that is free.
+    /// Binds a port on the loopback interface. Port 0 selects any free port.
     pub async fn open(cluster: Cluster, port: u16) -> anyhow::Result<Self> {
         let listener = bind(SocketAddr::from(([127, 0, 0, 1], port))).await?;
         let watched = listener.local_addr()?;
         Ok(Self { listener, shared: None, watched, door: Door::of(&watched.to_string()), cluster })
     }
 
-    /// Serves the page that only watches at another address too. Returns its link.
+    /// Also serves the read-only view at `address`, and returns its link.
     pub async fn share(&mut self, address: SocketAddr) -> anyhow::Result<String> {
         ensure!(
             !address.ip().is_unspecified(),
-            "no link leads to {address}: name the address at which others reach this machine"
+            "cannot link to {address}: specify the address at which others can reach this machine"
         );
         self.watched = self.shared.insert(bind(address).await?).local_addr()?;
         Ok(self.gallery())
     }
 
-    /// Returns the link that lets the first browser in.
+    /// Returns the single-use link for the first browser.
     #[must_use]
     pub fn link(&self) -> String {
         self.door.link()
@@ -59,7 +59,7 @@ impl Window {
         format!("http://{}{}", self.watched, self.door.gallery())
     }
 
-    /// Serves the page. Whenever a link was used, calls `opened` with the next. Returns only with an error.
+    /// Serves the UI. Each time a link is used, calls `opened` with the next link. Returns only on error.
     pub async fn serve(self, opened: impl Fn(&str) + Send + Sync + 'static) -> anyhow::Result<()> {
         let (client, folder, gallery) = (self.cluster.client()?, self.cluster.folder().to_owned(), self.gallery());
         let (shown, around) = watch::channel(Surroundings::default());

@@ -1,4 +1,4 @@
-//! Explains what a disruption budget allows.
+//! Explains what a PodDisruptionBudget allows.
 
 use squall_api::policy::v1::PodDisruptionBudget;
 
@@ -12,9 +12,9 @@ pub fn of(budget: &PodDisruptionBudget) -> Answer {
     let own = Evidence::of(budget.clone(), format!("{healthy} of {pods} pods healthy, at least {needed} needed"));
     let failure = status.conditions.iter().find(|condition| condition.reason == "SyncFailed");
     let answer = if budget.metadata.generation > status.observed_generation {
-        Answer::held("Controller", "has not been counted yet: is a controller-manager elected?")
+        Answer::held("Controller", "has not been processed by its controller yet: is a controller-manager elected?")
     } else if let Some(failure) = failure {
-        Answer::held("Budget", format!("allows no eviction, since its pods cannot be counted: {}", failure.message))
+        Answer::held("Budget", format!("allows no eviction, because its pods cannot be counted: {}", failure.message))
     } else if allowed > 0 {
         Answer::free(format!("allows {allowed} of its {pods} pods to be evicted now"))
     } else if pods == 0 {

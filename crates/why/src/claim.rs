@@ -1,4 +1,4 @@
-//! Explains what a claim to a volume is waiting for, and which claim holds a pod up.
+//! Explains what a PersistentVolumeClaim is waiting for, and which claim blocks a pod.
 
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
 use squall_api::kinds::{KeptObject, is_pod_terminal};
@@ -8,7 +8,7 @@ use crate::pod::trimmed;
 use crate::storage::{Storage, claims_of, uses};
 use crate::{Answer, Evidence};
 
-/// The annotation of a claim with its class, in manifests from before there was a field.
+/// The legacy annotation for a claim's storage class, from before the field existed.
 const CLASS: &str = "volume.beta.kubernetes.io/storage-class";
 /// The finalizer that keeps a claim while a pod uses it.
 const PROTECTION: &str = "kubernetes.io/pvc-protection";
@@ -25,75 +25,74 @@ pub fn of(claim: &PersistentVolumeClaim, facts: &Facts) -> Answer {
         let user = users().next().filter(|_| claim.metadata.finalizers.iter().any(|one| one == PROTECTION));
         let answer = match user {
             Some(pod) => {
-                let says = format!("is deleted only when no pod uses it any more: {} does", pod.metadata.name);
+                let says = format!("cannot be deleted while the pod {} uses it", pod.metadata.name);
                 Answer::held("InUse", says).with([Evidence::of(pod.clone(), "uses it")])
             }
-            None => Answer::held("Finalizers", "is being deleted, and waits for its finalizers"),
+            None => Answer::held("Finalizers", "is being deleted, and is waiting for its finalizers"),
         };
         return answer.with([own]);
     }
     let answer = match phase {
         "Bound" => Answer::free(format!("is bound to the volume {}", claim.spec.volume_name)),
-        "Lost" => Answer::held("Lost", format!("has lost its volume {}, which is gone", claim.spec.volume_name)),
+        "Lost" => Answer::held("Lost", format!("has lost its volume {}, which no longer exists", claim.spec.volume_name)),
         _ => pending(claim, &facts.storage, users().next(), facts),
     };
     answer.with([own])
 }
 
-/// Explains a claim without a volume. A pod may use it already.
+/// Explains an unbound claim. `user` is a pod that already uses the claim, if any.
 fn pending(claim: &PersistentVolumeClaim, storage: &Storage, user: Option<&Pod>, facts: &Facts) -> Answer {
     let size = claim.spec.resources.requests.get("storage").map(|size| size.string.as_str()).unwrap_or_default();
     let wanted = format!("{size} with {}", claim.spec.access_modes.join(" and "));
     let named = &claim.spec.volume_name;
     if !named.is_empty() {
         let is_there = storage.volumes.iter().flatten().any(|volume| volume.metadata.name == *named);
-        let how = if is_there || storage.volumes.is_none() { "is not free for it" } else { "does not exist" };
-        return Answer::held("Volume", format!("waits for the volume {named}, which {how}"));
+        let how = if is_there || storage.volumes.is_none() { "is not available to it" } else { "does not exist" };
+        return Answer::held("Volume", format!("is waiting for the volume {named}, which {how}"));
     }
     let class = claim.spec.storage_class_name.as_ref().or_else(|| claim.metadata.annotations.get(CLASS));
     let Some(name) = class.filter(|name| !name.is_empty()) else {
-        let why = if class.is_some() { "its class is empty" } else { "it names no class, and none is the default" };
-        return Answer::held("Volume", format!("waits for a volume of {wanted}: {why}, so that nobody makes one"));
+        let why = if class.is_some() { "its class is empty" } else { "it has no class, and there is no default class" };
+        return Answer::held("Volume", format!("is waiting for a volume of {wanted}: {why}, so none will be provisioned"));
     };
     let Some(classes) = &storage.classes else {
-        return Answer::held("Volume", format!("waits for a volume of {wanted} of the class {name}"));
+        return Answer::held("Volume", format!("is waiting for a volume of {wanted} of the class {name}"));
     };
     let Some(class) = classes.iter().find(|class| class.metadata.name == *name) else {
-        // A volume that an administrator has made may name a class that does not exist.
+        // A manually created volume may name a class that does not exist.
         let others = match others(classes) {
-            Some(others) => format!("; there is {others}"),
+            Some(others) => format!("; available classes: {others}"),
             None => String::new(),
         };
-        return Answer::held("Class", format!("waits for the class {name}, which does not exist{others}"));
+        return Answer::held("Class", format!("is waiting for the class {name}, which does not exist{others}"));
     };
     let text = |field: &str| class.at(field).and_then(|value| value.as_str()).unwrap_or_default();
     if text("volumeBindingMode") == "WaitForFirstConsumer" && user.is_none_or(|pod| pod.spec.node_name.is_empty()) {
         return match user {
-            None => Answer::held("Consumer", "waits for its first consumer: no pod uses it yet"),
+            None => Answer::held("Consumer", "is waiting for its first consumer: no pod uses it yet"),
             Some(pod) => {
-                let says = format!("waits for its first consumer: the pod {} has no node yet", pod.metadata.name);
+                let says = format!("is waiting for its first consumer: the pod {} has no node yet", pod.metadata.name);
                 Answer::held("Consumer", says).with([Evidence::of(pod.clone(), "no nodeName")])
             }
         };
     }
     let failed = facts.last_event(&claim.metadata.uid, &["ProvisioningFailed", "FailedBinding"]);
     if let Some(event) = failed {
-        return Answer::held("Volume", format!("waits for a volume of {wanted}: {}", trimmed(&event.message)))
+        return Answer::held("Volume", format!("is waiting for a volume of {wanted}: {}", trimmed(&event.message)))
             .with([Evidence::of(event.clone(), format!("event {}", event.reason))]);
     }
     let provisioner = text("provisioner");
     let says = match provisioner {
         "kubernetes.io/no-provisioner" => format!(
-            "waits for a volume of {wanted} of the class {name}: none that is free fits, and nobody makes any of this \
-             class"
+            "is waiting for a volume of {wanted} of the class {name}: no available volume fits, and this class has no provisioner"
         ),
-        _ => format!("waits until {provisioner} has made its volume of {wanted} (class {name})"),
+        _ => format!("is waiting for {provisioner} to provision its volume of {wanted} (class {name})"),
     };
     Answer::held(if provisioner == "kubernetes.io/no-provisioner" { "Volume" } else { "Provisioner" }, says)
         .with([Evidence::of(class.clone(), format!("provisioner {provisioner}"))])
 }
 
-/// Names the classes that exist, the default one first.
+/// Lists the existing classes, starting with the default class.
 fn others(classes: &[KeptObject]) -> Option<String> {
     let mut names: Vec<(bool, &str)> =
         classes.iter().map(|class| (!class.is_default_class(), class.metadata.name.as_str())).collect();
@@ -102,8 +101,8 @@ fn others(classes: &[KeptObject]) -> Option<String> {
     (!names.is_empty()).then(|| names.join(", "))
 }
 
-/// Explains a pod without a node by its first claim that holds it up. `None` if none does: a claim that waits for its
-/// first consumer waits for this pod.
+/// Explains an unscheduled pod by the first claim that blocks it. Returns `None` if no claim does. A claim that is
+/// waiting for its first consumer does not count, because it is waiting for this pod.
 pub fn of_pod(pod: &Pod, facts: &Facts) -> Option<Answer> {
     let claims = facts.storage.claims.as_ref()?;
     claims_of(pod).find_map(|name| {
@@ -130,7 +129,7 @@ mod tests {
     fn class(name: &str, mode: &str, provisioner: &str) -> KeptObject {
         let kind = Kind::of_manifest("storage.k8s.io/v1", "StorageClass").unwrap();
         let json = json!({"metadata": {"name": name}, "volumeBindingMode": mode, "provisioner": provisioner});
-        let Object::Kept(class) = Object::from_json(kind, json).unwrap() else { unreachable!("it is kept") };
+        let Object::Kept(class) = Object::from_json(kind, json).unwrap() else { unreachable!("StorageClass is schema-defined") };
         *class
     }
 
@@ -165,39 +164,37 @@ mod tests {
         };
         let of_class = |name: &str| json!({"storageClassName": name});
         for (spec, pods, gate, says) in [
-            (json!({"volumeName": "disk"}), vec![], "Volume", "waits for the volume disk, which does not exist"),
+            (json!({"volumeName": "disk"}), vec![], "Volume", "is waiting for the volume disk, which does not exist"),
             (
                 json!({}),
                 vec![],
                 "Volume",
-                "waits for a volume of 1Gi with ReadWriteOnce: it names no class, and none is the default, so that \
-                 nobody makes one",
+                "is waiting for a volume of 1Gi with ReadWriteOnce: it has no class, and there is no default class, so none will be provisioned",
             ),
             (
                 of_class("slow"),
                 vec![],
                 "Class",
-                "waits for the class slow, which does not exist; there is fast, local, manual",
+                "is waiting for the class slow, which does not exist; available classes: fast, local, manual",
             ),
-            (of_class("local"), vec![], "Consumer", "waits for its first consumer: no pod uses it yet"),
+            (of_class("local"), vec![], "Consumer", "is waiting for its first consumer: no pod uses it yet"),
             (
                 of_class("local"),
                 vec![pod("")],
                 "Consumer",
-                "waits for its first consumer: the pod db-0 has no node yet",
+                "is waiting for its first consumer: the pod db-0 has no node yet",
             ),
             (
                 of_class("local"),
                 vec![pod("node-0")],
                 "Provisioner",
-                "waits until squall.dev/files has made its volume of 1Gi with ReadWriteOnce (class local)",
+                "is waiting for squall.dev/files to provision its volume of 1Gi with ReadWriteOnce (class local)",
             ),
             (
                 of_class("manual"),
                 vec![],
                 "Volume",
-                "waits for a volume of 1Gi with ReadWriteOnce of the class manual: none that is free fits, and nobody \
-                 makes any of this class",
+                "is waiting for a volume of 1Gi with ReadWriteOnce of the class manual: no available volume fits, and this class has no provisioner",
             ),
         ] {
             assert_eq!(told(spec.clone(), "Pending", pods), (Some(gate), says.to_owned()), "{spec}");
@@ -212,7 +209,7 @@ mod tests {
         going.metadata.deletion_timestamp = Some(squall_api::metav1::v1::Time::default());
         going.metadata.finalizers.push(PROTECTION.to_owned());
         let answer = of(&going, &facts(vec![pod("node-0")]));
-        assert_eq!(answer.says, "is deleted only when no pod uses it any more: db-0 does");
+        assert_eq!(answer.says, "cannot be deleted while the pod db-0 uses it");
         assert_eq!(of(&going, &facts(vec![])).gate, Some("Finalizers"));
     }
 
@@ -226,7 +223,7 @@ mod tests {
         };
         assert_eq!(with(vec![]).unwrap(), "is waiting for its claim data, which does not exist");
         let slow = with(vec![claim(json!({"storageClassName": "slow"}), "Pending")]).unwrap();
-        assert!(slow.starts_with("is waiting for its claim data, which waits for the class slow"), "{slow}");
+        assert!(slow.starts_with("is waiting for its claim data, which is waiting for the class slow"), "{slow}");
         assert_eq!(with(vec![claim(json!({"storageClassName": "local"}), "Pending")]), None);
         assert_eq!(with(vec![claim(json!({}), "Bound")]), None);
     }

@@ -1,5 +1,4 @@
-//! Explains what a CronJob is waiting for: a schedule that nobody can read, a start that came too late, a Job that
-//! still runs.
+//! Explains what a CronJob is waiting for: an invalid schedule, a missed start, or a Job that is still running.
 
 use jiff::tz::{TimeZone, TimeZoneDatabase};
 use jiff::{SignedDuration, Timestamp};
@@ -27,19 +26,19 @@ pub fn of(cron_job: &CronJob, facts: &Facts, now: Timestamp) -> Answer {
     answer.with([own])
 }
 
-/// Reads the schedule in its time zone, or says why nobody can.
+/// Parses the schedule in its time zone. The error explains why the schedule is invalid.
 fn schedule(cron_job: &CronJob) -> Result<Schedule, Answer> {
     let (text, zone) = (&cron_job.spec.schedule, &cron_job.spec.time_zone);
     let schedule = Schedule::parse(text).map_err(|problem| {
-        Answer::held("Schedule", format!("has a schedule that cannot be read, {text:?}: {problem}"))
+        Answer::held("Schedule", format!("has an invalid schedule {text:?}: {problem}"))
     })?;
     let zone = match zone {
         None => TimeZone::UTC,
         Some(name) => TimeZoneDatabase::bundled()
             .get(name)
-            .map_err(|_| Answer::held("TimeZone", format!("has a time zone that nobody knows: {name:?}")))?,
+            .map_err(|_| Answer::held("TimeZone", format!("has an unknown time zone: {name:?}")))?,
     };
-    // Kubernetes: a zone in the schedule itself counts more.
+    // As in Kubernetes, a time zone in the schedule itself takes precedence.
     Ok(if text.contains("TZ") { schedule } else { schedule.in_zone(zone) })
 }
 
@@ -58,7 +57,7 @@ fn started_or_due(
         let missed = deadline.filter(|(_, limit)| SignedDuration::try_from(*limit).is_ok_and(|limit| late > limit));
         if let Some((seconds, _)) = missed {
             let says = format!(
-                "has missed its start at {due}, {} ago: nobody could start it within its startingDeadlineSeconds of \
+                "has missed its start at {due}, {} ago: it was not started within its startingDeadlineSeconds of \
                  {seconds}{}",
                 human(late),
                 next(schedule, now)
@@ -67,7 +66,7 @@ fn started_or_due(
         }
         if let Some(active) = cron_job.status.active.first().filter(|_| spec.concurrency_policy == "Forbid") {
             let says =
-                format!("waits for its Job {} before it starts the next (concurrencyPolicy Forbid)", active.name);
+                format!("is waiting for its Job {} to finish before it starts another (concurrencyPolicy Forbid)", active.name);
             let job = facts.jobs.iter().find(|job| job.metadata.uid == active.uid);
             return Answer::held("Concurrency", says).with(job.map(|job| Evidence::of(job.clone(), "is active")));
         }
@@ -87,7 +86,7 @@ fn has_failed(job: &Job) -> bool {
     job.status.conditions.iter().any(|condition| condition.r#type == "Failed" && condition.status == "True")
 }
 
-/// Says when the next start is.
+/// Returns a clause that says when the next Job starts.
 fn next(schedule: &Schedule, now: Timestamp) -> String {
     let next = schedule.next(now);
     next.map_or_else(String::new, |next| format!("; the next start is in {}", human(next.duration_since(now))))
@@ -125,20 +124,20 @@ mod tests {
                 json!({"timeZone": "Mars/Olympus"}),
                 json!({}),
                 "TimeZone",
-                "has a time zone that nobody knows: \"Mars/Olympus\"",
+                "has an unknown time zone: \"Mars/Olympus\"",
             ),
             (
                 json!({"startingDeadlineSeconds": 60}),
                 json!({}),
                 "Missed",
-                "has missed its start at 1970-01-01T02:00:00Z, 10m0s ago: nobody could start it within its \
+                "has missed its start at 1970-01-01T02:00:00Z, 10m0s ago: it was not started within its \
                  startingDeadlineSeconds of 60; the next start is in 50m0s",
             ),
             (
                 json!({"concurrencyPolicy": "Forbid"}),
                 active,
                 "Concurrency",
-                "waits for its Job nightly-60 before it starts the next (concurrencyPolicy Forbid)",
+                "is waiting for its Job nightly-60 to finish before it starts another (concurrencyPolicy Forbid)",
             ),
             (
                 json!({}),

@@ -10,7 +10,7 @@ use crate::facts::Facts;
 use crate::rollout::{Replicas, of_replicas};
 use crate::{Answer, Evidence};
 
-/// The taints of Kubernetes' own that the pods of DaemonSets bear.
+/// The prefix of the built-in taints, which DaemonSet pods tolerate automatically.
 const OWN: &str = "node.kubernetes.io/";
 
 /// Explains the state of a DaemonSet.
@@ -22,7 +22,7 @@ pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Answer {
             "has a change that its controller has not seen (generation {is}, seen {seen}): is a controller-manager \
              elected?"
         );
-        return Answer::held("Controller", says).with([Evidence::of(set.clone(), "its status is older")]);
+        return Answer::held("Controller", says).with([Evidence::of(set.clone(), "its status is out of date")]);
     }
     if status.desired_number_scheduled == 0 && !facts.nodes.is_empty() {
         return fits_none(set, &facts.nodes);
@@ -38,7 +38,7 @@ pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Answer {
     let old = status.desired_number_scheduled.saturating_sub(status.updated_number_scheduled);
     if answer.gate.is_none() && old > 0 {
         let says = match set.spec.update_strategy.r#type.as_str() {
-            "OnDelete" => format!("has {old} pods with an earlier template, each until somebody deletes it (OnDelete)"),
+            "OnDelete" => format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)"),
             _ => format!("has {old} pods with an earlier template: the next step is up to its controller"),
         };
         let gate = if set.spec.update_strategy.r#type == "OnDelete" { "OnDelete" } else { "Controller" };
@@ -47,15 +47,15 @@ pub fn of(set: &DaemonSet, facts: &Facts, now: Timestamp) -> Answer {
     answer
 }
 
-/// Explains why no node takes a pod: the labels that it wants, or the taints that it does not bear.
+/// Explains why no node is eligible: a missing label, or a taint that the pods do not tolerate.
 fn fits_none(set: &DaemonSet, nodes: &[Node]) -> Answer {
     let (spec, count) = (&set.spec.template.spec, nodes.len());
-    let own = Evidence::of(set.clone(), format!("wanted on 0 of {count} nodes"));
+    let own = Evidence::of(set.clone(), format!("desired on 0 of {count} nodes"));
     let allowing: Vec<&Node> = nodes.iter().filter(|node| node_affinity::allows(spec, node)).collect();
     let labels: Vec<String> = spec.node_selector.iter().map(|(key, value)| format!("{key}={value}")).collect();
     let (gate, why) = match (allowing.first(), labels.is_empty()) {
         (None, false) => ("NodeLabels", format!("none has the labels {}", labels.join(","))),
-        (None, true) => ("NodeLabels", "none meets its node affinity".to_owned()),
+        (None, true) => ("NodeLabels", "none matches its node affinity".to_owned()),
         (Some(node), _) => match node.spec.taints.iter().find(|taint| !bears(spec, taint)) {
             Some(taint) => {
                 let taint = [taint.key.as_str(), "=", &taint.value, ":", &taint.effect].concat().replace("=:", ":");

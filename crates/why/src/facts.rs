@@ -1,4 +1,4 @@
-//! Reads the objects that an answer is based on.
+//! Reads the objects that an explanation is based on.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use squall_client::{Api, Client, Error, Reason};
 
 use crate::storage::{self, Storage, kept};
 
-/// The namespace of the Leases of nodes.
+/// The namespace of the node Leases.
 const NODE_LEASES: &str = "kube-node-lease";
 
 /// An object's related objects.
@@ -22,10 +22,10 @@ pub struct Facts {
     pub sets: Vec<ReplicaSet>,
     /// The pods that an object controls, or those on a node; for a claim, those that use it.
     pub pods: Vec<Pod>,
-    /// The events of all pods in the namespace, and those of all objects of the same kind if it is described by data. If
-    /// the object is a node, those of all nodes.
+    /// The events of all pods in the namespace. For a schema-defined kind, also the events of all objects of that kind.
+    /// For a node, the events of all nodes instead.
     pub events: Vec<Event>,
-    /// Any node, for the timing of the cluster; if the object is a node, the node itself.
+    /// Any node, used to find the cluster's time scale. If the object is a node, the node itself.
     pub node: Option<Node>,
     /// All nodes, if the object is a DaemonSet.
     pub nodes: Vec<Node>,
@@ -33,11 +33,11 @@ pub struct Facts {
     pub lease: Option<Lease>,
     /// The Jobs of a CronJob.
     pub jobs: Vec<Job>,
-    /// The claims to volumes, and what they may be bound to, if the pods use any.
+    /// The claims, storage classes and volumes, if the pods use any claims.
     pub storage: Arc<Storage>,
 }
 
-/// Takes what a user may not read, and what a cluster does not have, for nothing.
+/// Treats Forbidden and NotFound errors as an empty result.
 pub fn allowed<T: Default>(read: Result<T, Error>) -> Result<T, Error> {
     match read {
         Err(Error::Api(error)) if error.is(Reason::Forbidden) || error.is(Reason::NotFound) => Ok(T::default()),
@@ -61,7 +61,7 @@ impl Facts {
                 facts.events = allowed(Api::new(client.clone(), "default").list("", "involvedObject.kind=Node").await)?;
                 return Ok(facts);
             }
-            // Its status says everything.
+            // The object's status is enough to explain it.
             Object::Namespace(_) | Object::PodDisruptionBudget(_) => return Ok(facts),
             Object::Pod(pod) => facts.pods = vec![pod.as_ref().clone()],
             Object::Deployment(deployment) => {
@@ -90,7 +90,7 @@ impl Facts {
             facts.nodes = nodes;
         }
         let mut kinds = vec!["Pod"];
-        // An object without conditions says in events why it cannot go on.
+        // A kind without conditions reports its problems in events.
         kinds.extend(matches!(object, Object::Kept(_)).then_some(object.kind().info().kind));
         for kind in kinds {
             let events: Api<Event> = Api::new(client.clone(), &meta.namespace);

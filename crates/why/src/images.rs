@@ -1,5 +1,5 @@
-//! Suggests an image for a misspelt name. Anybody may have images of their own, so only those are suggested that the
-//! catalogue describes.
+//! Suggests a correction for a misspelled image name. Only images from the built-in catalog are suggested, because any
+//! other name may be a user's own image.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use squall_api::{manifest, spelling};
 
 const CATALOGUE: &str = include_str!("../../../examples/images.yaml");
 
-/// The repositories of the catalogue with the tags that it has of each; none if it has all.
+/// Returns the catalog's repositories with their tags. The list of tags is empty if every tag exists.
 fn known() -> BTreeMap<String, Vec<String>> {
     let catalogue = manifest::parse(CATALOGUE).unwrap_or_default();
     let mut known: BTreeMap<String, Vec<String>> = BTreeMap::new();
@@ -22,7 +22,7 @@ fn known() -> BTreeMap<String, Vec<String>> {
     known
 }
 
-/// Splits `nginx:1.27` before the tag, and leaves out the registry that Docker adds.
+/// Splits `nginx:1.27` into the repository and the tag, and strips Docker's default registry.
 fn parts(image: &str) -> (&str, &str) {
     let name = image.strip_prefix("docker.io/").unwrap_or(image);
     let name = name.strip_prefix("library/").unwrap_or(name);
@@ -31,14 +31,14 @@ fn parts(image: &str) -> (&str, &str) {
     at.and_then(|at| name.split_at_checked(at)).unwrap_or((name, ""))
 }
 
-/// Returns the image that a misspelt one was meant to be: `nginx:1.27` for `ngnix:1.27`.
+/// Returns the likely correction of a misspelled image, like `nginx:1.27` for `ngnix:1.27`.
 #[must_use]
 pub fn meant(image: &str) -> Option<String> {
     let ((repository, tag), known) = (parts(image), known());
     if known.contains_key(repository) {
         return None;
     }
-    spelling::nearest(repository, known.keys().map(String::as_str)).map(|meant| format!("{meant}{tag}"))
+    spelling::nearest(repository, known.keys().map(String::as_str)).map(|name| format!("{name}{tag}"))
 }
 
 /// Suggests another name or tag for an image that does not exist.

@@ -1,4 +1,4 @@
-//! Explains which init container holds a pod up, and since when.
+//! Explains which init container blocks a pod, and since when.
 
 use jiff::Timestamp;
 use squall_api::core::v1::{Container, Pod};
@@ -6,11 +6,11 @@ use squall_api::core::v1::{Container, Pod};
 use crate::pod::human;
 use crate::{Answer, Evidence};
 
-/// How much of a command is shown.
+/// The maximum length of a command in an explanation, in characters.
 const MOST_LETTERS: usize = 100;
 
-/// Explains a pod one of whose init containers is running. `None` if none is, or if those that run are sidecars that have
-/// started.
+/// Explains a pod with a running init container. Returns `None` if there is none, or if the only running ones are
+/// sidecars that have started.
 pub fn of(pod: &Pod, now: Timestamp) -> Option<Answer> {
     let statuses = &pod.status.init_container_statuses;
     let (container, since) = pod.spec.init_containers.iter().find_map(|container| {
@@ -23,18 +23,18 @@ pub fn of(pod: &Pod, now: Timestamp) -> Option<Answer> {
     let says = if is_sidecar(container) {
         format!("is waiting for its sidecar {name} to start, which has been running for {time}")
     } else {
-        format!("is held up by its init container {name}, which has been running for {time}{}", command(container))
+        format!("is blocked by its init container {name}, which has been running for {time}{}", command(container))
     };
     let evidence = Evidence::of(pod.clone(), format!("init container {name} running since {since:.0}"));
     Some(Answer::held("Init", says).with([evidence]))
 }
 
-/// Kubernetes: an init container that is always restarted runs beside the others.
+/// In Kubernetes, an init container with `restartPolicy: Always` is a sidecar.
 fn is_sidecar(container: &Container) -> bool {
     container.restart_policy.as_deref() == Some("Always")
 }
 
-/// Returns what a container runs, in one line and without the shell around it.
+/// Returns a container's command on one line, without a `sh -c` wrapper.
 fn command(container: &Container) -> String {
     let words: Vec<&str> = container.command.iter().chain(&container.args).map(String::as_str).collect();
     let words = match words.as_slice() {
@@ -77,7 +77,7 @@ mod tests {
         assert_eq!(
             said(&containers, &json!([first, status("proxy", &running, true), last])).unwrap(),
             format!(
-                "is held up by its init container wait, which has been running for 10s: until nc -z db 5432; do sleep 1 \
+                "is blocked by its init container wait, which has been running for 10s: until nc -z db 5432; do sleep 1 \
                  done {since}"
             )
         );

@@ -1,4 +1,4 @@
-//! Explains what a Job is waiting for, or by which limit it has failed.
+//! Explains what a Job is waiting for, or which limit caused it to fail.
 
 use jiff::{SignedDuration, Timestamp};
 use squall_api::batch::v1::{Job, JobCondition};
@@ -11,7 +11,7 @@ use crate::pod::{human, trimmed};
 use crate::rollout::worst;
 use crate::{Answer, Evidence};
 
-/// Kubernetes: the first pause after a failure in seconds, which doubles with each, and the longest.
+/// Kubernetes' initial and maximum Job back-off, in seconds. The delay doubles with each failure.
 const FIRST: i64 = 10;
 const LONGEST: i64 = 600;
 
@@ -32,8 +32,8 @@ pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Answer {
     } else if spec.suspend == Some(true) {
         Answer::held("Suspended", "is suspended: no pods run until spec.suspend is false")
     } else if let Some((pod, answer)) = worst(facts.pods.iter(), facts, 0, now) {
-        Answer { says: format!("waits for its pod {}, which {}", pod.metadata.name, answer.says), ..answer }
-    } else if let Some(answer) = pause(job, facts, now) {
+        Answer { says: format!("is waiting for its pod {}, which {}", pod.metadata.name, answer.says), ..answer }
+    } else if let Some(answer) = backoff(job, facts, now) {
         answer
     } else if let Some(event) = facts.last_event(&job.metadata.uid, &["FailedCreate"]).filter(|_| facts.pods.is_empty())
     {
@@ -42,12 +42,12 @@ pub fn of(job: &Job, facts: &Facts, now: Timestamp) -> Answer {
     } else if facts.pods.is_empty() {
         Answer::held("Controller", "has no pods: its controller has not acted yet")
     } else {
-        Answer::free(format!("runs: {} of {wanted} pods have succeeded", status.succeeded))
+        Answer::free(format!("is running: {} of {wanted} pods have succeeded", status.succeeded))
     };
     answer.with([own])
 }
 
-/// Explains a failure by the limit that was reached, with the last pod that failed.
+/// Explains a failed Job by the limit that it reached, with the last failed pod as evidence.
 fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Answer {
     let spec = &job.spec;
     let (gate, limit) = match condition.reason.as_str() {
@@ -68,7 +68,7 @@ fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Answer {
             ("FailedIndexes", format!("these indexes failed: {failed}"))
         }
         "PodFailurePolicy" => {
-            ("FailurePolicy", format!("its podFailurePolicy ends it: {}", trimmed(&condition.message)))
+            ("FailurePolicy", format!("its podFailurePolicy matched: {}", trimmed(&condition.message)))
         }
         _ => ("Failed", trimmed(&condition.message).to_owned()),
     };
@@ -76,8 +76,8 @@ fn failure(job: &Job, condition: &JobCondition, facts: &Facts) -> Answer {
     Answer::held(gate, format!("has failed: {limit}")).with(last)
 }
 
-/// Explains the pause after a failure, before the next pod is created.
-fn pause(job: &Job, facts: &Facts, now: Timestamp) -> Option<Answer> {
+/// Explains the back-off after a failure, before the next pod is created.
+fn backoff(job: &Job, facts: &Facts, now: Timestamp) -> Option<Answer> {
     if facts.pods.iter().any(is_pod_active) {
         return None;
     }
@@ -91,7 +91,7 @@ fn pause(job: &Job, facts: &Facts, now: Timestamp) -> Option<Answer> {
     let limit = job.spec.backoff_limit.unwrap_or(6);
     let when = if left.is_positive() { format!("in {}", human(left)) } else { "at any moment".to_owned() };
     let says =
-        format!("is in back-off: {failures} pods have failed (backoffLimit {limit}), and the next one comes {when}");
+        format!("is in back-off: {failures} pods have failed (backoffLimit {limit}), and the next one starts {when}");
     Some(Answer::held("BackOff", says).with([Evidence::of(pod.clone(), end_of(pod))]))
 }
 
@@ -106,7 +106,7 @@ fn last_failed(facts: &Facts) -> Option<(&Pod, Timestamp)> {
     failed.filter_map(|pod| Some((pod, ended(pod)?))).max_by_key(|(_, ended)| *ended)
 }
 
-/// Describes how a pod failed: its exit code, or the reason of its kubelet.
+/// Describes how a pod failed: the exit code, or the reason that its kubelet gave.
 fn end_of(pod: &Pod) -> String {
     let statuses = pod.status.container_statuses.iter();
     let mut ends = statuses.filter_map(|status| Some((status, status.state.terminated.as_ref()?)));
@@ -165,7 +165,7 @@ mod tests {
     #[test]
     fn a_job_in_back_off_says_how_long_it_waits() {
         let pods = vec![failed("a", "1970-01-01T00:01:00Z"), failed("b", "1970-01-01T00:01:30Z")];
-        let says = "is in back-off: 2 pods have failed (backoffLimit 6), and the next one comes in 10s";
+        let says = "is in back-off: 2 pods have failed (backoffLimit 6), and the next one starts in 10s";
         assert_eq!(told(json!({}), json!({"failed": 2}), pods), (Some("BackOff"), says.to_owned()));
     }
 }

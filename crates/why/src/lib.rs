@@ -1,8 +1,9 @@
 //! Explains in one sentence what an object is waiting for, with evidence.
 //!
-//! `facts` reads everything once, with `storage`; a file for each kind of object decides, without access to the cluster:
-//! `pod` (with `init` and `claim`), `rollout`, `workload` and those that it names, `node`, `namespace` and `budget`.
-//! `remedy` knows what to do, and `survey` asks about everything.
+//! `facts` and `storage` read all related objects once. The module for each kind then derives the explanation without
+//! accessing the cluster: `pod` (with `init` and `claim`), `rollout`, `workload` (which dispatches to the other
+//! workload kinds), `node`, `namespace` and `budget`. `remedy` suggests a fix, and `survey` finds everything that is
+//! stuck.
 
 mod budget;
 mod claim;
@@ -33,29 +34,30 @@ use facts::Facts;
 pub use images::meant;
 pub use survey::{by_name, survey};
 
-/// Whether objects of a kind can be explained.
+/// Returns whether objects of `kind` can be explained.
 #[must_use]
 pub fn explains(kind: Kind) -> bool {
     by_name().any(|known| known == kind)
 }
 
-/// The answer and its evidence.
+/// What an object is waiting for, with evidence.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Answer {
-    /// The gate that blocks the object, in a word: `Surge`, `Available`, `Scheduling`...; `None` if nothing does.
+    /// A one-word name for what blocks the object, like `Surge`, `Available` or `Scheduling`. `None` if it is not
+    /// blocked.
     pub gate: Option<&'static str>,
-    /// The answer as a sentence, without the object's name.
+    /// The explanation as a sentence, without the object's name as its subject.
     pub says: String,
-    /// The facts that it rests on.
+    /// The facts that support the explanation.
     pub evidence: Vec<Evidence>,
 }
 
 /// A fact taken from an object.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Evidence {
-    /// `pod/kubia`.
+    /// The object's type and name, like `pod/kubia`.
     pub object: String,
-    /// The version of the object that shows it.
+    /// The resource version at which the fact was observed.
     pub resource_version: String,
     /// The fact.
     pub says: String,
@@ -88,7 +90,7 @@ impl Evidence {
 }
 
 impl Display for Answer {
-    /// The sentence, and the facts in parentheses.
+    /// Formats the sentence, followed by the evidence in parentheses.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(&self.says)?;
         let facts: Vec<String> = self.evidence.iter().map(|fact| format!("{} {}", fact.object, fact.says)).collect();
@@ -96,7 +98,7 @@ impl Display for Answer {
     }
 }
 
-/// Explains what an object is waiting for now. Returns `None` for a kind that nobody [`explains`].
+/// Explains what an object is waiting for now. Returns `None` if [`explains`] is false for its kind.
 ///
 /// # Errors
 /// If the related objects cannot be read.
@@ -104,7 +106,7 @@ pub async fn explain(client: &Client, object: &Object) -> Result<Option<Answer>,
     explain_at(client, object, Timestamp::now()).await
 }
 
-/// Explains what an object was waiting for at a time, which the client has to show too.
+/// Explains what an object was waiting for at the time `now`. The client must read the cluster as of that time.
 ///
 /// # Errors
 /// If the related objects cannot be read.

@@ -1,11 +1,11 @@
-//! Explains what keeps a namespace.
+//! Explains what blocks the deletion of a namespace.
 
 use squall_api::core::v1::{Namespace, NamespaceCondition};
 use squall_api::kinds::NAMESPACE_CONTENT;
 
 use crate::{Answer, Evidence};
 
-/// Explains whether a namespace takes objects, and if not, what still holds it.
+/// Explains whether a namespace is active, and if not, what blocks its deletion.
 pub fn of(namespace: &Namespace) -> Answer {
     if namespace.metadata.deletion_timestamp.is_none() {
         return Answer::free("is active");
@@ -21,14 +21,14 @@ pub fn of(namespace: &Namespace) -> Answer {
     let answer = if has("NamespaceFinalizersRemaining") {
         Answer::held(
             "Finalizers",
-            "is being deleted, and waits for controllers to take their finalizers off its objects",
+            "is being deleted, and is waiting for controllers to remove the finalizers from its objects",
         )
     } else if has("NamespaceContentRemaining") {
-        Answer::held("Content", "is being deleted, and waits until its objects are gone")
+        Answer::held("Content", "is being deleted, and is waiting for its objects to be deleted")
     } else if others.is_empty() {
         Answer::held("Content", "is being deleted: the namespace controller is about to empty it")
     } else {
-        let text = format!("is being deleted and empty, and held by finalizers of its own: {}", others.join(", "));
+        let text = format!("is being deleted and is empty, but still has finalizers: {}", others.join(", "));
         Answer::held("Finalizers", text)
     };
     answer.with(evidence)

@@ -9,7 +9,7 @@ use squall_api::timing::lasts;
 use crate::facts::Facts;
 use crate::{Answer, Evidence, claim, init};
 
-/// Explains what keeps a pod from being available, given the seconds for which it has to stay ready.
+/// Explains why a pod is not available. It must stay ready for `min_ready_seconds` to count as available.
 pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> Answer {
     let evidence = |says: &str| Evidence::of(pod.clone(), says);
     let status = &pod.status;
@@ -17,7 +17,7 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> A
         let left = deleted.timestamp().duration_since(now);
         let says = if left.is_negative() {
             format!(
-                "should have been gone {} ago, but its kubelet has not confirmed it",
+                "should have terminated {} ago, but its kubelet has not confirmed it",
                 human(left.saturating_mul(-1))
             )
         } else {
@@ -60,7 +60,7 @@ pub fn of(pod: &Pod, facts: &Facts, min_ready_seconds: i32, now: Timestamp) -> A
         return answer.with([evidence(&format!("container {container} waiting: {reason}"))]);
     }
     if status.container_statuses.is_empty() && status.phase == "Pending" {
-        let says = format!("is bound to the node {}, whose kubelet has not begun with it", pod.spec.node_name);
+        let says = format!("is bound to the node {}, whose kubelet has not started it yet", pod.spec.node_name);
         return Answer::held("Unbegun", says).with([evidence("no containerStatuses")]);
     }
     if !is_pod_ready(pod) {
@@ -87,7 +87,7 @@ fn unscheduled(pod: &Pod, facts: &Facts) -> Answer {
     }
     if !pod.spec.scheduling_gates.is_empty() {
         let gates: Vec<&str> = pod.spec.scheduling_gates.iter().map(|gate| gate.name.as_str()).collect();
-        let says = format!("is kept from the scheduler by its scheduling gates: {}", gates.join(", "));
+        let says = format!("is blocked by its scheduling gates: {}", gates.join(", "));
         return Answer::held("SchedulingGates", says);
     }
     let scheduled = pod_condition(pod, "PodScheduled").filter(|condition| condition.status == "False");
@@ -120,21 +120,21 @@ fn unready(pod: &Pod, facts: &Facts) -> Answer {
     }
 }
 
-/// Cuts what a scheduler says about preemption from its message.
+/// Removes the part about preemption from a scheduler message.
 fn without_preemption(message: &str) -> &str {
     let ends = [". no new claims to deallocate", ". preemption: ", ", preemption: "];
     let end = ends.into_iter().filter_map(|end| message.find(end)).min();
     end.and_then(|end| message.get(..end)).unwrap_or(message)
 }
 
-/// Names the secrets for pulling images that do not exist.
+/// Returns a clause that names the pod's missing image pull secrets.
 fn absent_login(pod: &Pod, facts: &Facts) -> Option<String> {
     let event = facts.last_event(&pod.metadata.uid, &["FailedToRetrieveImagePullSecret"])?;
     let (_, names) = event.message.split_once("image pull secrets (")?;
     Some(format!("; it has no pull secret {}", names.split(')').next()?))
 }
 
-/// Explains why a container does not run any more: the probe that ended it, or its exit code.
+/// Returns a clause that explains why a container stopped: a failed probe or hook, or its exit code.
 fn last_end(pod: &Pod, facts: &Facts, container: &str) -> Option<String> {
     let uid = &pod.metadata.uid;
     let by_probe = |event: &&Event| {
@@ -176,18 +176,18 @@ fn gate_of(reason: &str) -> &'static str {
     }
 }
 
-/// The name, the reason and the message of a waiting container.
+/// Returns the name, reason and message of a waiting container.
 fn waiting(status: &ContainerStatus) -> Option<(String, String, String)> {
     let waiting = status.state.waiting.as_ref().filter(|waiting| !waiting.reason.is_empty())?;
     Some((status.name.clone(), waiting.reason.clone(), waiting.message.clone()))
 }
 
-/// A message without its full stop.
+/// Returns a message without its trailing full stop.
 pub fn trimmed(text: &str) -> &str {
     text.trim().trim_end_matches('.')
 }
 
-/// `7s`, `1m30s`, `400ms`.
+/// Formats a duration like `7s`, `1m30s` or `400ms`.
 pub fn human(time: SignedDuration) -> String {
     let time = time.unsigned_abs();
     let rounded = if time.as_secs() > 0 {
@@ -249,7 +249,7 @@ mod tests {
         assert_eq!(told(bound(), json!({"phase": "Running"}), 0).0, Some("Probe"));
         assert_eq!(told(bound(), json!({"phase": "Pending"}), 0).0, Some("Unbegun"));
         let gated = json!({"schedulingGates": [{"name": "example.com/a"}, {"name": "b"}]});
-        let says = "is kept from the scheduler by its scheduling gates: example.com/a, b";
+        let says = "is blocked by its scheduling gates: example.com/a, b";
         assert_eq!(told(gated, json!({}), 0), (Some("SchedulingGates"), says.to_owned()));
         assert_eq!(told(bound(), json!({"phase": "Failed"}), 0), (None, "has ended (Failed)".to_owned()));
     }
@@ -280,8 +280,8 @@ mod tests {
         let status = json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "ErrImagePull"}}}]});
         let answer = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());
         assert_eq!(answer.says, "has container c waiting (ErrImagePull); it has no pull secret regcred");
-        assert_eq!(answer.remedy().unwrap(), "create the secret regcred with a login for the registry");
-        // An image that needs no login was pulled all the same.
+        assert_eq!(answer.remedy().unwrap(), "create the secret regcred with credentials for the registry");
+        // The image did not need the missing secret, so it was pulled.
         let status =
             json!({"containerStatuses": [{"name": "c", "state": {"waiting": {"reason": "CrashLoopBackOff"}}}]});
         let answer = of(&pod(bound(), status), &facts, 0, Timestamp::from_second(1_000).unwrap());

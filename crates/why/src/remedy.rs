@@ -1,8 +1,8 @@
-//! The remedy for a gate: the order that an answer ends with.
+//! Suggests a fix for an explanation, based on its gate and on the text of its message.
 
 use crate::{Answer, images};
 
-/// The names that kubelets' messages have for the objects that a pod needs.
+/// The kinds of objects that a pod can depend on: each name in kubelet messages, with the name shown to the user.
 const NEEDED: [(&str, &str); 5] = [
     ("configmap", "config map"),
     ("secret", "secret"),
@@ -12,11 +12,12 @@ const NEEDED: [(&str, &str); 5] = [
 ];
 
 impl Answer {
-    /// Says what to do: `create the config map settings, or remove it from the pod`. `None` if it only takes time.
+    /// Returns a suggested fix, like `create the config map settings, or remove it from the pod`. Returns `None` if the
+    /// user only needs to wait.
     #[must_use]
     pub fn remedy(&self) -> Option<String> {
         let says = self.says.as_str();
-        // A message may name what is missing whatever it holds up.
+        // A message can name a missing object regardless of the gate.
         if let Some(remedy) = missing(says) {
             return Some(remedy);
         }
@@ -25,57 +26,57 @@ impl Answer {
         }
         Some(match self.gate? {
             "Image" if says.contains("no program for image") => {
-                "build the program, or correct its path or its entry in the catalogue".to_owned()
+                "build the program, or correct its path or its entry in the image catalog".to_owned()
             }
-            // It has written nothing.
+            // The container never started, so it has no logs.
             "CrashLoop" if says.contains("(StartError") => {
-                "correct its command, or what its image lacks for that".to_owned()
+                "correct its command, or add what the command needs to its image".to_owned()
             }
             "Image" => login(says).unwrap_or_else(|| image(says)),
             "CrashLoop" if says.contains("postStart hook failed") => "correct its postStart hook".to_owned(),
             "CrashLoop" if says.contains("(OOMKilled)") => {
-                "raise its memory limit, or find out what it keeps in memory".to_owned()
+                "raise its memory limit, or reduce its memory usage".to_owned()
             }
             "CrashLoop" if says.contains("liveness probe, will be") || says.contains("startup probe, will be") => {
-                "correct the probe, or what it asks; a slow start needs a startupProbe".to_owned()
+                "correct the probe, or the endpoint that it checks; a slow start needs a startupProbe".to_owned()
             }
             "CrashLoop" => {
-                // Without its name, the logs are those of the pod's first container after the init containers.
+                // Name the container, because `logs` defaults to the first regular container.
                 let container = word_after(says, "has container ")?;
-                format!("read what it said last, with \"logs {} -c {container} --previous\"", self.pod()?)
+                format!("check its last output with \"logs {} -c {container} --previous\"", self.pod()?)
             }
             "Scheduling" => scheduling(says)?.to_owned(),
             "Volumes" => volume(says)?,
-            "Probe" => "correct the probe, or what it asks".to_owned(),
+            "Probe" => "correct the probe, or the endpoint that it checks".to_owned(),
             "ReadinessGate" => {
-                "have its condition set by the controller that the gate is for, or remove the gate".to_owned()
+                "run the controller that sets the gate's condition, or remove the gate".to_owned()
             }
-            "Paused" => "resume it, with \"rollout resume\"".to_owned(),
+            "Paused" => "resume it with \"rollout resume\"".to_owned(),
             "Suspended" => "set spec.suspend to false".to_owned(),
             "Controller" if says.contains("elected?") => {
                 "start a controller-manager; \"cluster status\" shows them".to_owned()
             }
             "ReplicaFailure" => refusal(says)?,
-            "SchedulingGates" => "have the controllers of the gates remove them, or remove them yourself".to_owned(),
-            "Unbegun" => format!("see what keeps its node, with \"why node/{}\"", word_after(says, "to the node ")?),
+            "SchedulingGates" => "run the controllers that remove these gates, or remove the gates yourself".to_owned(),
+            "Unbegun" => format!("check its node with \"why node/{}\"", word_after(says, "to the node ")?),
             "Terminating" if says.contains("has not confirmed") => {
-                "start its kubelet again, or delete the pod with --force --grace-period=0".to_owned()
+                "restart its kubelet, or delete the pod with --force --grace-period=0".to_owned()
             }
-            "Cordoned" => "let it take pods again, with \"uncordon\"".to_owned(),
-            "Silent" | "Node" => "start its kubelet again".to_owned(),
-            "Budget" => "run more pods than the budget needs, or let it need fewer".to_owned(),
-            "Finalizers" => "start the controllers of the finalizers, or remove the finalizers".to_owned(),
+            "Cordoned" => "make it schedulable with \"uncordon\"".to_owned(),
+            "Silent" | "Node" => "restart its kubelet".to_owned(),
+            "Budget" => "add replicas, or relax the budget".to_owned(),
+            "Finalizers" => "start the controllers that handle the finalizers, or remove the finalizers".to_owned(),
             _ => return None,
         })
     }
 
-    /// Returns the kind and the name of an object that a pod needs and that does not exist: `config map`, `settings`.
+    /// Returns the kind and name of a missing object that a pod depends on, like `("config map", "settings")`.
     #[must_use]
     pub fn lacks(&self) -> Option<(&'static str, &str)> {
         absent(&self.says)
     }
 
-    /// The remedies for StatefulSets, DaemonSets, Jobs, CronJobs and claims.
+    /// Returns the fix for a StatefulSet, DaemonSet, Job, CronJob or claim.
     fn of_workload(&self) -> Option<String> {
         let says = self.says.as_str();
         Some(match self.gate? {
@@ -83,53 +84,53 @@ impl Answer {
                 format!("delete the pod {}: its controller does not replace it before it is ready", self.pod()?)
             }
             "NewTemplate" => format!(
-                "correct the template or take it back, and then delete the pod {} too: its controller waits for it all \
-                 the same",
+                "correct or revert the template, and then delete the pod {}: its controller does not replace it \
+                 before it is ready",
                 self.pod()?
             ),
-            "OnDelete" => "delete these pods, one after the other".to_owned(),
-            "NodeLabels" => "label a node as the pods want it, or change their selector".to_owned(),
-            "Taints" => "remove the taint, or let the pods tolerate it".to_owned(),
-            "BackOff" => format!("read what its last pod said, with \"logs {}\"", self.pod()?),
+            "OnDelete" => "delete these pods one at a time".to_owned(),
+            "NodeLabels" => "add the required labels to a node, or change the pods' node selector".to_owned(),
+            "Taints" => "remove the taint, or add a toleration to the pods".to_owned(),
+            "BackOff" => format!("check the output of its last pod with \"logs {}\"", self.pod()?),
             "BackoffLimit" | "FailedIndexes" | "FailurePolicy" => match self.pod() {
-                Some(pod) => format!("read what its last pod said, with \"logs {pod}\", and create the Job anew"),
-                None => "correct what its pods run, and create the Job anew".to_owned(),
+                Some(pod) => format!("check the output of its last pod with \"logs {pod}\", and recreate the Job"),
+                None => "correct the command of its pods, and recreate the Job".to_owned(),
             },
-            "Deadline" => "create the Job anew with a larger activeDeadlineSeconds, or with less to do".to_owned(),
+            "Deadline" => "recreate the Job with a larger activeDeadlineSeconds, or with less work".to_owned(),
             "Schedule" => "correct spec.schedule".to_owned(),
             "TimeZone" => "correct spec.timeZone: it takes names such as Europe/Berlin".to_owned(),
             "Missed" => {
-                "raise spec.startingDeadlineSeconds, or start a Job by hand, with \"create job --from\"".to_owned()
+                "raise spec.startingDeadlineSeconds, or start a Job manually with \"create job --from\"".to_owned()
             }
-            "Concurrency" => "end that Job, or set spec.concurrencyPolicy to Replace".to_owned(),
-            "Class" => "create the class, or a claim that names one that exists".to_owned(),
+            "Concurrency" => "delete that Job, or set spec.concurrencyPolicy to Replace".to_owned(),
+            "Class" => "create the class, or recreate the claim with an existing class".to_owned(),
             "Consumer" => "create a pod that uses it".to_owned(),
-            "Volume" => "create a volume that fits, or a claim of a class that makes them".to_owned(),
+            "Volume" => "create a matching volume, or use a class that has a provisioner".to_owned(),
             "Provisioner" => "start the provisioner of its class".to_owned(),
             "Claim" => format!("create the claim {}, or remove it from the pod", word_after(says, "claim ")?),
             "InUse" => "delete the pods that use it".to_owned(),
-            "Lost" => "create the claim anew, and its data from a copy".to_owned(),
+            "Lost" => "recreate the claim, and restore its data from a backup".to_owned(),
             _ => return None,
         })
     }
 
-    /// The name of the pod that the answer is about.
+    /// Returns the name of the pod that the explanation is about.
     fn pod(&self) -> Option<&str> {
         self.evidence.iter().find_map(|fact| fact.object.strip_prefix("pod/"))
     }
 }
 
-/// The text between the first quotes after a word.
+/// Returns the text from `after` up to the next quote.
 fn quoted<'a>(text: &'a str, after: &str) -> Option<&'a str> {
     text.split_once(after)?.1.split('"').next().filter(|name| !name.is_empty())
 }
 
-/// The word that follows another one, without the comma behind it.
+/// Returns the word that follows `before`, without a trailing comma.
 fn word_after<'a>(text: &'a str, before: &str) -> Option<&'a str> {
     text.split_once(before)?.1.split([' ', ',']).next()
 }
 
-/// The remedy for an object or a key that a pod needs and that does not exist.
+/// Returns the fix for a missing object or key that a pod depends on.
 fn missing(says: &str) -> Option<String> {
     if let Some((_, rest)) = says.split_once("couldn't find key ") {
         let mut words = rest.split([' ', ';']);
@@ -147,36 +148,36 @@ fn absent(says: &str) -> Option<(&'static str, &str)> {
     })
 }
 
-/// Returns the remedy if the registry refuses to give an image to the cluster.
+/// Returns the fix if the registry rejects the pull for lack of credentials.
 fn login(says: &str) -> Option<String> {
     if let Some(name) = word_after(says, "it has no pull secret ") {
-        return Some(format!("create the secret {} with a login for the registry", name.trim_end_matches(';')));
+        return Some(format!("create the secret {} with credentials for the registry", name.trim_end_matches(';')));
     }
     let refused = ["authoriz", "uthentication required", "access denied", "no basic auth", "403 Forbidden"];
     refused.iter().any(|part| says.contains(part)).then(|| {
-        "give the pods a login for the registry in spec.imagePullSecrets, or correct the name of the image".to_owned()
+        "add registry credentials to spec.imagePullSecrets, or correct the name of the image".to_owned()
     })
 }
 
-/// Returns the remedy if the apiserver refuses the pods of a workload.
+/// Returns the fix if the apiserver rejects the pods of a workload.
 fn refusal(says: &str) -> Option<String> {
     if let Some(name) = quoted(says, "failed calling webhook \"") {
-        return Some(format!("start the service of the webhook {name}, or take its configuration away"));
+        return Some(format!("start the service of the webhook {name}, or delete its configuration"));
     }
     if let Some(name) = quoted(says, "admission webhook \"") {
-        return Some(format!("change the template as the webhook {name} wants it"));
+        return Some(format!("change the template to satisfy the webhook {name}"));
     }
     if let Some(name) = word_after(says, "no PriorityClass with name ") {
         return Some(format!("create the priority class {name}, or remove it from the pod"));
     }
     let remedies = [
-        ("exceeded quota", "raise the quota, or ask for less"),
+        ("exceeded quota", "raise the quota, or request fewer resources"),
         (
             "violates PodSecurity",
-            "set in the template's securityContext what the message names, or relax the namespace's label",
+            "set the listed fields in the template's securityContext, or relax the namespace's label",
         ),
-        ("usage per ", "ask for what the limit range allows, or change the limit range"),
-        ("ValidatingAdmissionPolicy", "change the template as the policy wants it"),
+        ("usage per ", "set resources within the limit range, or change the limit range"),
+        ("ValidatingAdmissionPolicy", "change the template to satisfy the policy"),
     ];
     remedies.into_iter().find(|(part, _)| says.contains(part)).map(|(_, remedy)| remedy.to_owned())
 }
@@ -187,14 +188,14 @@ fn image(says: &str) -> String {
     format!("correct the name of the image{meant}, or publish it")
 }
 
-/// What to do about a volume that another node has.
+/// Returns the fix for a volume that is attached to another node.
 fn volume(says: &str) -> Option<String> {
     if let Some((_, rest)) = says.split_once("already used by pod(s) ") {
-        // What a Deployment waits for goes on after its pod's reason.
+        // In a Deployment's message, more text follows the pod's reason.
         let pods = rest.split(';').next().unwrap_or(rest);
         return Some(format!(
-            "delete what uses the volume ({pods}), as one node has it at a time; a Deployment needs the strategy Recreate \
-             for such a volume"
+            "delete what uses the volume ({pods}), since it attaches to one node at a time; a Deployment with such a \
+             volume needs the Recreate strategy"
         ));
     }
     says.contains("already exclusively attached").then(|| {
@@ -204,18 +205,18 @@ fn volume(says: &str) -> Option<String> {
     })
 }
 
-/// Returns the remedy for the reason that keeps most nodes from taking the pod.
+/// Returns the fix for the reason that excludes the most nodes.
 fn scheduling(says: &str) -> Option<&'static str> {
     let remedies = [
-        ("-pressure", "free what the nodes lack, or add a node"),
-        ("node.kubernetes.io/unreachable", "start the kubelets of these nodes again"),
-        ("node.kubernetes.io/not-ready", "start the kubelets of these nodes again"),
-        ("Insufficient", "add a node, or let the pods request less"),
+        ("-pressure", "free up resources on the nodes, or add a node"),
+        ("node.kubernetes.io/unreachable", "restart the kubelets of these nodes"),
+        ("node.kubernetes.io/not-ready", "restart the kubelets of these nodes"),
+        ("Insufficient", "add a node, or reduce the pods' requests"),
         ("Too many pods", "add a node"),
-        ("were unschedulable", "let a node take pods again, with \"uncordon\""),
-        ("untolerated taint", "remove the taint, or let the pod tolerate it"),
-        ("node affinity", "label a node as the pod wants it, or change the pod's selector"),
-        ("node selector", "label a node as the pod wants it, or change the pod's selector"),
+        ("were unschedulable", "make a node schedulable with \"uncordon\""),
+        ("untolerated taint", "remove the taint, or add a toleration to the pod"),
+        ("node affinity", "add the required labels to a node, or change the pod's node selector"),
+        ("node selector", "add the required labels to a node, or change the pod's node selector"),
         ("anti-affinity", "add a node, or relax the pod's anti-affinity"),
         ("free ports", "add a node, or remove the host port"),
     ];
@@ -269,7 +270,7 @@ mod tests {
             (
                 "Image",
                 "has container c waiting (ErrImagePull): no program for image \"process:./a\"".to_owned(),
-                "build the program, or correct its path or its entry in the catalogue",
+                "build the program, or correct its path or its entry in the image catalog",
             ),
             (
                 "CrashLoop",
@@ -279,16 +280,16 @@ mod tests {
             (
                 "CrashLoop",
                 "has container c waiting (CrashLoopBackOff)".to_owned(),
-                "read what it said last, with \"logs p -c c --previous\"",
+                "check its last output with \"logs p -c c --previous\"",
             ),
             (
                 "Scheduling",
                 "fits on no node: 0/3 nodes are available: 3 Insufficient cpu".to_owned(),
-                "add a node, or let the pods request less",
+                "add a node, or reduce the pods' requests",
             ),
             (
                 "EarlierTemplate",
-                "waits for its pod p, but p has an earlier one and is not ready".to_owned(),
+                "cannot roll out its newest template until its pod p is ready".to_owned(),
                 "delete the pod p: its controller does not replace it before it is ready",
             ),
             (
@@ -301,8 +302,8 @@ mod tests {
                 "is waiting for a volume: Multi-Attach error for volume \"v\" Volume is already used by pod(s) a; \
                  until then no old one may be deleted"
                     .to_owned(),
-                "delete what uses the volume (a), as one node has it at a time; a Deployment needs the strategy Recreate \
-                 for such a volume",
+                "delete what uses the volume (a), since it attaches to one node at a time; a Deployment with such a \
+             volume needs the Recreate strategy",
             ),
             ("Starting", "is starting its container c".to_owned(), ""),
         ] {
@@ -316,12 +317,12 @@ mod tests {
         let says =
             |reasons: &str| format!("fits on no node: 0/4 nodes are available: {reasons}; until then no old one");
         for (reasons, remedy) in [
-            ("1 node(s) had untolerated taint(s), 3 Insufficient cpu", "add a node, or let the pods request less"),
-            ("3 node(s) had untolerated taint(s), 1 Insufficient cpu", "remove the taint, or let the pod tolerate it"),
-            ("2 Insufficient cpu, 2 node(s) had untolerated taint(s)", "add a node, or let the pods request less"),
+            ("1 node(s) had untolerated taint(s), 3 Insufficient cpu", "add a node, or reduce the pods' requests"),
+            ("3 node(s) had untolerated taint(s), 1 Insufficient cpu", "remove the taint, or add a toleration to the pod"),
+            ("2 Insufficient cpu, 2 node(s) had untolerated taint(s)", "add a node, or reduce the pods' requests"),
             (
                 "4 node(s) had untolerated taint {node.kubernetes.io/disk-pressure: }",
-                "free what the nodes lack, or add a node",
+                "free up resources on the nodes, or add a node",
             ),
         ] {
             assert_remedy("Scheduling", &says(reasons), remedy);
@@ -334,18 +335,18 @@ mod tests {
             (
                 "CrashLoop",
                 "has container c waiting (CrashLoopBackOff); its last run ended with exit code 137 (OOMKilled)",
-                "raise its memory limit, or find out what it keeps in memory",
+                "raise its memory limit, or reduce its memory usage",
             ),
             (
                 "Image",
                 "has container c waiting (ImagePullBackOff): pull access denied, insufficient_scope: authorization failed",
-                "give the pods a login for the registry in spec.imagePullSecrets, or correct the name of the image",
+                "add registry credentials to spec.imagePullSecrets, or correct the name of the image",
             ),
             (
                 "ReplicaFailure",
                 "cannot create pods: Internal error occurred: failed calling webhook \"policy.example.com\": failed to \
                  call webhook: Post \"https://10.0.0.9/\": context deadline exceeded",
-                "start the service of the webhook policy.example.com, or take its configuration away",
+                "start the service of the webhook policy.example.com, or delete its configuration",
             ),
             (
                 "ReplicaFailure",
@@ -355,7 +356,7 @@ mod tests {
             (
                 "ReplicaFailure",
                 "cannot create pods: pods \"web\" is forbidden: maximum memory usage per Container is 128Mi, but limit is 1Gi",
-                "ask for what the limit range allows, or change the limit range",
+                "set resources within the limit range, or change the limit range",
             ),
         ] {
             assert_remedy(gate, says, remedy);

@@ -18,18 +18,18 @@ pub struct Replicas {
     pub desired: i32,
     pub have: i32,
     pub available: i32,
-    /// Why it cannot create or delete pods.
+    /// Why the controller cannot create or delete pods.
     pub failure: Option<String>,
     pub min_ready_seconds: i32,
 }
 
-/// Why a ReplicaSet cannot create pods.
+/// Returns why a ReplicaSet cannot create pods.
 pub fn failure_of_set(set: &ReplicaSet) -> Option<String> {
     let mut conditions = set.status.conditions.iter();
     conditions.find(|c| c.r#type == "ReplicaFailure" && c.status == "True").map(|condition| condition.message.clone())
 }
 
-/// Why a ReplicationController cannot create pods.
+/// Returns why a ReplicationController cannot create pods.
 pub fn failure_of_controller(controller: &ReplicationController) -> Option<String> {
     let mut conditions = controller.status.conditions.iter();
     conditions.find(|c| c.r#type == "ReplicaFailure" && c.status == "True").map(|condition| condition.message.clone())
@@ -142,7 +142,7 @@ fn deployment_answer(deployment: &Deployment, limits: &Limits, facts: &Facts, no
     rest(deployment, limits, new, facts, now).with([number])
 }
 
-/// The existing new pods are fine: explains what else delays the next step.
+/// Explains what delays the next step when all existing new pods are available.
 fn rest(deployment: &Deployment, limits: &Limits, new: &ReplicaSet, facts: &Facts, now: Timestamp) -> Answer {
     let status = &deployment.status;
     let old = || facts.pods.iter().filter(|pod| !facts.pods_of(new).any(|own| own.metadata.uid == pod.metadata.uid));
@@ -162,14 +162,14 @@ fn rest(deployment: &Deployment, limits: &Limits, new: &ReplicaSet, facts: &Fact
     }
     if status.replicas >= limits.max_total() && new.spec.replicas.unwrap_or(0) < limits.desired {
         let says =
-            format!("has as many pods as allowed ({}): an old one must go before a new one comes", limits.max_total());
+            format!("has the maximum number of pods ({}): an old pod must be deleted before a new one is created", limits.max_total());
         return Answer::held("Surge", says);
     }
     let says = "is progressing: the next step is up to its controller (is a controller-manager elected?)";
     Answer::held("Controller", says)
 }
 
-/// The consequence of a new pod that is not available.
+/// Returns a clause that describes what an unavailable new pod blocks.
 fn consequence(limits: &Limits, total: i32, available: i32) -> String {
     let mut parts = Vec::new();
     if total >= limits.max_total() {
@@ -181,7 +181,8 @@ fn consequence(limits: &Limits, total: i32, available: i32) -> String {
     if parts.is_empty() { String::new() } else { format!("; until then {}", parts.join(" and ")) }
 }
 
-/// The pod that is furthest from being available, and why. Problems that need action rank above those that need time.
+/// Returns the pod that is furthest from being available, with its explanation. Problems that need action rank above
+/// those that only need time.
 pub fn worst<'a>(
     pods: impl Iterator<Item = &'a Pod>,
     facts: &Facts,

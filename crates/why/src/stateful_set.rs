@@ -1,5 +1,5 @@
-//! Explains what a StatefulSet is waiting for. With `OrderedReady`, one pod can hold up all others, and also the update
-//! that would mend it.
+//! Explains what a StatefulSet is waiting for. With `OrderedReady`, one broken pod can block all others, and even the
+//! update that would fix it.
 
 use jiff::Timestamp;
 use squall_api::apps::v1::StatefulSet;
@@ -10,7 +10,7 @@ use crate::facts::Facts;
 use crate::pod;
 use crate::{Answer, Evidence};
 
-/// The label of a pod with the revision of its template.
+/// The pod label that holds the revision of the pod's template.
 const TEMPLATE: &str = "controller-revision-hash";
 
 /// Explains the state of a StatefulSet.
@@ -23,10 +23,10 @@ pub fn of(set: &StatefulSet, facts: &Facts, now: Timestamp) -> Answer {
             status.replicas, status.available_replicas, status.updated_replicas
         ),
     );
-    answer(set, wanted, facts, now).with([own])
+    explain_set(set, wanted, facts, now).with([own])
 }
 
-fn answer(set: &StatefulSet, wanted: i32, facts: &Facts, now: Timestamp) -> Answer {
+fn explain_set(set: &StatefulSet, wanted: i32, facts: &Facts, now: Timestamp) -> Answer {
     let status = &set.status;
     if set.metadata.generation > status.observed_generation {
         let (is, seen) = (set.metadata.generation, status.observed_generation);
@@ -38,7 +38,7 @@ fn answer(set: &StatefulSet, wanted: i32, facts: &Facts, now: Timestamp) -> Answ
     }
     let is_whole = [status.replicas, status.available_replicas] == [wanted; 2];
     if is_whole && status.current_revision == status.update_revision {
-        return Answer::free(format!("has its {wanted} pods, all available and of the newest template"));
+        return Answer::free(format!("has its {wanted} pods, all available and up to date"));
     }
     let is_ordered = set.spec.pod_management_policy != "Parallel";
     if let Some((pod, answer)) = first_held(set, facts, now) {
@@ -52,7 +52,7 @@ fn answer(set: &StatefulSet, wanted: i32, facts: &Facts, now: Timestamp) -> Answ
     let kept = rolling.and_then(|rolling| rolling.partition).unwrap_or(0);
     if is_whole && set.spec.update_strategy.r#type == "OnDelete" {
         let old = wanted.saturating_sub(status.updated_replicas);
-        let says = format!("has {old} pods with an earlier template, each until somebody deletes it (OnDelete)");
+        let says = format!("has {old} pods with an earlier template, which are replaced only when deleted (OnDelete)");
         return Answer::held("OnDelete", says);
     }
     if is_whole && kept > 0 && status.updated_replicas >= wanted.saturating_sub(kept) {
@@ -66,14 +66,14 @@ fn answer(set: &StatefulSet, wanted: i32, facts: &Facts, now: Timestamp) -> Answ
     Answer::held("Controller", says)
 }
 
-/// Returns the pod that the controller waits for: the first one that is not available, or one that is leaving.
+/// Returns the pod that the controller is waiting for: the first unavailable pod, or else a terminating pod.
 fn first_held<'a>(set: &StatefulSet, facts: &'a Facts, now: Timestamp) -> Option<(&'a Pod, Answer)> {
     let number = |pod: &Pod| pod.metadata.name.rsplit_once('-').and_then(|(_, number)| number.parse::<i64>().ok());
     let mut pods: Vec<&Pod> = facts.pods.iter().collect();
     pods.sort_by_key(|pod| number(pod));
     let answers = pods.into_iter().map(|pod| (pod, pod::of(pod, facts, set.spec.min_ready_seconds, now)));
     let waiting: Vec<(&Pod, Answer)> = answers.filter(|(_, answer)| answer.gate.is_some()).collect();
-    // One that is leaving is on its way; another one may need help.
+    // Prefer an active pod: a terminating pod is making progress, but an active one may need a fix.
     let place = waiting.iter().position(|(pod, _)| is_pod_active(pod)).unwrap_or_default();
     waiting.into_iter().nth(place)
 }
@@ -85,15 +85,16 @@ fn held(set: &StatefulSet, (wanted, is_ordered): (i32, bool), pod: &Pod, answer:
     let Answer { gate, says, evidence } = answer;
     if is_ordered && is_stuck && !template.is_empty() {
         if template != status.update_revision {
-            // Kubernetes: the controller waits until the pod is ready before it replaces it, even by a good template.
+            // In Kubernetes, the controller waits for the pod to be ready before replacing it, even with a working
+            // template.
             let says = format!(
-                "waits for its pod {name} before it goes on with its newest template, but {name} has an earlier one \
+                "cannot roll out its newest template until its pod {name} is ready, but {name} has an earlier template \
                  and {says}"
             );
             return Answer { gate: Some("EarlierTemplate"), says, evidence };
         }
         if status.current_revision != status.update_revision {
-            let says = format!("is waiting for its new pod {name}, which {says}; until then it replaces no other one");
+            let says = format!("is waiting for its new pod {name}, which {says}; until then no other pod is replaced");
             return Answer { gate: Some("NewTemplate"), says, evidence };
         }
     }
@@ -136,10 +137,10 @@ mod tests {
 
     #[test]
     fn a_broken_pod_holds_up_the_update_that_mends_it() {
-        // The update to db-2 broke, and its template was taken back.
+        // The update to db-2 failed, and the template was reverted.
         let broken = || vec![pod(0, "db-1", ""), pod(1, "db-1", ""), pod(2, "db-2", "ImagePullBackOff")];
         let reverted = set("OrderedReady", status(3, 2, 2, ["db-1", "db-1"]));
-        let says = "waits for its pod db-2 before it goes on with its newest template, but db-2 has an earlier one and \
+        let says = "cannot roll out its newest template until its pod db-2 is ready, but db-2 has an earlier template and \
                     has container db waiting (ImagePullBackOff)";
         assert_eq!(told(&reverted, broken()), (Some("EarlierTemplate"), says.to_owned()));
         let updating = set("OrderedReady", status(3, 2, 1, ["db-1", "db-2"]));

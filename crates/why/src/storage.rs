@@ -1,4 +1,4 @@
-//! The claims of a namespace and what they may be bound to.
+//! Reads the claims of a namespace, and the storage classes and volumes that they can bind to.
 
 use squall_api::core::v1::{PersistentVolumeClaim, Pod};
 use squall_api::kinds::{KeptObject, OneKind};
@@ -8,7 +8,7 @@ use squall_client::{Client, Error, Reason, ResourceRef};
 /// Claims, storage classes and volumes.
 #[derive(Debug, Clone, Default)]
 pub struct Storage {
-    /// The claims of the namespace; `None` if nobody has looked.
+    /// The claims of the namespace, or `None` if they were not read.
     pub claims: Option<Vec<PersistentVolumeClaim>>,
     /// The storage classes; `None` if the user may not read them.
     pub classes: Option<Vec<KeptObject>>,
@@ -17,7 +17,7 @@ pub struct Storage {
 }
 
 impl Storage {
-    /// Reads them for a namespace; everywhere if it is empty.
+    /// Reads the storage objects for a namespace, or for all namespaces if `namespace` is empty.
     pub async fn read(client: &Client, namespace: &str) -> Result<Self, Error> {
         Ok(Self {
             claims: readable(kept(client, namespace).await)?,
@@ -34,13 +34,13 @@ async fn all(client: &Client, api_version: &str, kind: &str) -> Result<Option<Ve
     Ok(listed.map(|(_, objects)| objects.into_iter().filter_map(described).collect()))
 }
 
-/// Returns the objects of a kind that is described by data, by their type.
+/// Lists the objects of a schema-defined kind, converted to their Rust type.
 pub async fn kept<K: OneKind + TryFrom<Object>>(client: &Client, namespace: &str) -> Result<Vec<K>, Error> {
     let (_, objects) = client.list(&ResourceRef::collection(K::kind(), namespace), "", "", "").await?;
     Ok(objects.into_iter().filter_map(|object| K::try_from(object).ok()).collect())
 }
 
-/// Returns `None` for what the user may not read.
+/// Converts a Forbidden error to `None`.
 fn readable<T>(read: Result<T, Error>) -> Result<Option<T>, Error> {
     match read {
         Err(error) if error.is(Reason::Forbidden) => Ok(None),
@@ -53,7 +53,7 @@ pub fn claims_of(pod: &Pod) -> impl Iterator<Item = String> {
     pod.spec.volumes.iter().filter_map(move |volume| {
         let source = &volume.volume_source;
         let named = source.persistent_volume_claim.as_ref().map(|source| source.claim_name.clone());
-        // Kubernetes: a claim that is made for one pod has the names of both.
+        // In Kubernetes, an ephemeral volume's claim is named after the pod and the volume.
         named.or_else(|| source.ephemeral.as_ref().map(|_| format!("{}-{}", pod.metadata.name, volume.name)))
     })
 }
@@ -63,7 +63,7 @@ pub fn uses(pod: &Pod, claim: &str) -> bool {
     claims_of(pod).any(|name| name == claim)
 }
 
-/// Whether a pod may be waiting for its claims: it has some, and has not begun to run.
+/// Returns whether a pod may be waiting for its claims: it has claims and is not running yet.
 pub fn waits_for_claims(pod: &Pod) -> bool {
     pod.status.phase != "Running" && claims_of(pod).next().is_some()
 }

@@ -1,5 +1,4 @@
-//! Finds everything that is stuck: each object that a person would ask about, but none that another one in the list
-//! explains.
+//! Finds everything that is stuck. An object is omitted if another object in the result already explains it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -18,10 +17,11 @@ use crate::facts::{Facts, allowed};
 use crate::storage::{Storage, claims_of, kept};
 use crate::{Answer, answer, explain_at, workload};
 
-/// Explains everything that is held up in a namespace, and the nodes; everywhere if it is empty.
+/// Explains everything that is blocked in a namespace, and all blocked nodes. An empty `namespace` means all
+/// namespaces.
 ///
 /// # Errors
-/// If the pods of the namespace cannot be read. Of other kinds, those count that the user may read.
+/// If the pods of the namespace cannot be read. Other kinds are skipped if the user may not read them.
 pub async fn survey(client: &Client, namespace: &str, now: Timestamp) -> Result<Vec<(Object, Answer)>, Error> {
     let mut stuck = Vec::new();
     let nodes: Vec<Node> = allowed(list(client, "").await)?;
@@ -41,12 +41,12 @@ pub async fn survey(client: &Client, namespace: &str, now: Timestamp) -> Result<
         answer(&object, &facts, now).map(|answer| (object, answer))
     });
     stuck.extend(answers);
-    // A claim that nobody uses yet may wait for its first consumer as long as it likes.
+    // An unused claim can wait for its first consumer indefinitely.
     stuck.retain(|(_, answer)| answer.gate.is_some_and(|gate| gate != "Consumer"));
     Ok(stuck)
 }
 
-/// Whether a node takes no pods. Taints alone are often meant to stay.
+/// Returns whether a node is cordoned or not ready. Taints alone are often intentional.
 fn is_held(node: &Node) -> bool {
     let is_ready =
         node.status.conditions.iter().any(|condition| condition.r#type == "Ready" && condition.status == "True");
@@ -61,7 +61,7 @@ where
     Api::new(client.clone(), namespace).list("", "").await
 }
 
-/// Returns the objects to explain: what runs pods, the pods that nothing in the list runs, and the budgets.
+/// Returns the objects to explain: workloads, pods that none of these workloads controls, budgets and unused claims.
 async fn subjects(client: &Client, namespace: &str, known: &Known) -> Result<Vec<Object>, Error> {
     let mut objects: Vec<Object> =
         allowed(list::<Deployment>(client, namespace).await)?.into_iter().map(Object::from).collect();
@@ -69,7 +69,7 @@ async fn subjects(client: &Client, namespace: &str, known: &Known) -> Result<Vec
         let listed = client.list(&ResourceRef::collection(kind, namespace), "", "", "").await;
         objects.extend(allowed(listed.map(|(_, objects)| objects))?);
     }
-    // The last Job of a CronJob is part of its answer.
+    // A CronJob's explanation already covers its last Job.
     let is_of_cron_job =
         |object: &Object| meta::controller_of(object.meta()).is_some_and(|owner| owner.kind == "CronJob");
     objects.retain(|object| object.kind() != Job::kind() || !is_of_cron_job(object));
@@ -86,7 +86,7 @@ async fn subjects(client: &Client, namespace: &str, known: &Known) -> Result<Vec
     objects.extend(alone);
     let budgets: Vec<PodDisruptionBudget> = allowed(list(client, namespace).await)?;
     objects.extend(budgets.into_iter().map(Object::from));
-    // A pod that waits for its claim says so.
+    // A pod's explanation already covers the claims that it uses.
     let pods = known.pods.values().flatten();
     let used: BTreeSet<(&str, String)> =
         pods.flat_map(|pod| claims_of(pod).map(|name| (pod.metadata.namespace.as_str(), name))).collect();
@@ -98,7 +98,7 @@ async fn subjects(client: &Client, namespace: &str, known: &Known) -> Result<Vec
     Ok(objects)
 }
 
-/// The objects behind the answers, by the uid of their owner, which is empty for those without one.
+/// The related objects for all explanations, indexed by owner UID. The key is empty for objects without an owner.
 struct Known {
     sets: BTreeMap<String, Vec<ReplicaSet>>,
     pods: BTreeMap<String, Vec<Pod>>,
@@ -127,7 +127,7 @@ impl Known {
         })
     }
 
-    /// Returns what matters for one object.
+    /// Returns the facts for one object.
     fn about(&self, object: &Object) -> Facts {
         let uid = &object.meta().uid;
         let (node, storage) = (self.nodes.first().cloned(), self.storage.clone());
@@ -162,7 +162,7 @@ fn grouped<T>(items: Vec<T>, key: impl Fn(&T) -> String) -> BTreeMap<String, Vec
     groups
 }
 
-/// The kinds among which an object is looked for by its name alone, the likeliest first.
+/// Returns the kinds to search for an object given only by name, most likely first.
 pub fn by_name() -> impl Iterator<Item = Kind> {
     let first = [Kind::Deployment].into_iter().chain(workload::running_pods());
     let rest = [

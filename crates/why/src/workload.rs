@@ -1,4 +1,4 @@
-//! The kinds that are described by data and can be explained. An object is explained by its type.
+//! Dispatches a schema-defined object to the module that explains its kind.
 
 use jiff::Timestamp;
 use squall_api::apps::v1::{DaemonSet, StatefulSet};
@@ -10,12 +10,12 @@ use squall_api::{Kind, Object};
 use crate::facts::Facts;
 use crate::{Answer, claim, cron_job, daemon_set, job, stateful_set};
 
-/// Those that run pods, the likeliest first.
+/// Returns the schema-defined kinds that run pods, most common first.
 pub fn running_pods() -> [Kind; 4] {
     [StatefulSet::kind(), DaemonSet::kind(), Job::kind(), CronJob::kind()]
 }
 
-/// Explains what an object of such a kind waits for. Returns `None` for another one.
+/// Explains what a schema-defined object is waiting for. Returns `None` for an unsupported kind.
 pub fn of(object: &Object, facts: &Facts, now: Timestamp) -> Option<Answer> {
     fn typed<T: OneKind + TryFrom<Object>>(object: &Object) -> Option<T> {
         (object.kind() == T::kind()).then(|| T::try_from(object.clone()).ok()).flatten()

@@ -7,16 +7,16 @@ use squall_lab::help::examples;
 
 use super::write::ChangeArgs;
 
-/// The rule of a role.
+/// The policy rule of a role.
 #[derive(Debug, Args)]
 pub struct RuleArgs {
-    /// Verbs, separated by commas: get,list,watch
+    /// Comma-separated verbs to allow, like get,list,watch
     #[arg(long, value_delimiter = ',')]
     pub verb: Vec<String>,
-    /// Resources, separated by commas: pods,deployments.apps/scale
+    /// Comma-separated resources that the rule applies to, like pods,deployments.apps/scale
     #[arg(long, value_delimiter = ',')]
     pub resource: Vec<String>,
-    /// Name of an object that the role is limited to; may be repeated
+    /// Limit the rule to the object with this name; may be repeated
     #[arg(long)]
     pub resource_name: Vec<String>,
 }
@@ -37,10 +37,10 @@ pub struct CreateClusterRoleArgs {
     pub name: String,
     #[command(flatten)]
     pub rule: RuleArgs,
-    /// Paths that are no resources, separated by commas: /healthz
+    /// Comma-separated non-resource URLs to allow, like /healthz
     #[arg(long, value_delimiter = ',')]
     pub non_resource_url: Vec<String>,
-    /// Labels of the roles whose rules this one has, as KEY=VALUE
+    /// Aggregate the rules of the ClusterRoles with these labels, as KEY=VALUE
     #[arg(long, conflicts_with_all = ["verb", "resource", "resource_name", "non_resource_url"])]
     pub aggregation_rule: Option<String>,
     #[command(flatten)]
@@ -51,19 +51,19 @@ pub struct CreateClusterRoleArgs {
 pub struct CreateBindingArgs {
     /// Name of the binding
     pub name: String,
-    /// ClusterRole that the binding gives
+    /// ClusterRole to grant
     #[arg(long)]
     pub clusterrole: Option<String>,
-    /// Role of the namespace that the binding gives
+    /// Role to grant
     #[arg(long)]
     pub role: Option<String>,
-    /// User who gets the role; may be repeated
+    /// User to grant the role to; may be repeated
     #[arg(long)]
     pub user: Vec<String>,
-    /// Group that gets the role; may be repeated
+    /// Group to grant the role to; may be repeated
     #[arg(long)]
     pub group: Vec<String>,
-    /// Service account that gets the role, as NAMESPACE:NAME; may be repeated
+    /// Service account to grant the role to, as NAMESPACE:NAME; may be repeated
     #[arg(long)]
     pub serviceaccount: Vec<String>,
     #[command(flatten)]
@@ -74,34 +74,38 @@ pub struct CreateBindingArgs {
 pub struct CreateTokenArgs {
     /// Name of the service account
     pub name: String,
-    /// Time for which the token is valid, at least 10m [default: 1h]
+    /// Lifetime of the token, at least 10m [default: 1h]
     #[arg(long, value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub duration: Option<Duration>,
-    /// Service that the token is for; may be repeated [default: the apiserver]
+    /// Audience of the token; may be repeated [default: the apiserver]
     #[arg(long)]
     pub audience: Vec<String>,
-    /// Kind of the object with which the token ends: Pod, Secret or Node
+    /// Kind of the object to bind the token to: Pod, Secret or Node
     #[arg(long, requires = "bound_object_name")]
     pub bound_object_kind: Option<String>,
-    /// Name of the object with which the token ends
+    /// Name of the object to bind the token to
+    ///
+    /// The token becomes invalid when the object is deleted.
     #[arg(long, requires = "bound_object_kind")]
     pub bound_object_name: Option<String>,
-    /// Output format: the whole answer, or a kubeconfig
+    /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<TokenOutput>,
 }
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub enum TokenOutput {
-    /// The answer of the apiserver
+    /// The full apiserver response
     Json,
-    /// A kubeconfig that acts as the service account
+    /// A kubeconfig that authenticates as the service account
     Kubeconfig,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum AuthCommand {
-    /// Check whether you may do something: prints "yes" with exit code 0, or "no" with 1
+    /// Check whether an action is allowed
+    ///
+    /// Prints "yes" and exits with 0, or prints "no" and exits with 1.
     #[command(name = "can-i", after_help = examples(&[
         "auth can-i create pods",
         "auth can-i get deployments/scale -n kube-system",
@@ -115,10 +119,10 @@ pub enum AuthCommand {
 
 #[derive(Debug, Clone, Args)]
 pub struct CanIArgs {
-    /// Verb: get, list, watch, create, update, patch, delete, deletecollection, or another that a role may name
+    /// Verb to check, like get, list, watch, create, update, patch, delete or deletecollection
     #[arg(required_unless_present = "list")]
     pub verb: Option<String>,
-    /// Resource, optionally with a subresource (pods, deployments/scale), or a path (/metrics)
+    /// Resource (pods), subresource (deployments/scale) or non-resource URL (/metrics)
     #[arg(required_unless_present = "list")]
     pub resource: Option<String>,
     /// Name of an object
@@ -126,7 +130,7 @@ pub struct CanIArgs {
     /// Check all namespaces
     #[arg(short = 'A', long)]
     pub all_namespaces: bool,
-    /// List everything that you may do in the namespace
+    /// List all actions that are allowed in the namespace
     #[arg(long, conflicts_with_all = ["verb", "resource", "name", "quiet", "all_namespaces"])]
     pub list: bool,
     /// Print nothing, only set the exit code

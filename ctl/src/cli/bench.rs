@@ -15,7 +15,7 @@ use super::lab::{LabArgs, StatusOutput};
 
 #[derive(Debug, Args)]
 pub struct BenchArgs {
-    /// Earlier run of the same benchmark (-o json), to compare this one with
+    /// Compare with an earlier result of the same benchmark, saved with -o json
     #[arg(long, value_name = "FILE", global = true)]
     pub baseline: Option<PathBuf>,
     #[command(subcommand)]
@@ -24,9 +24,9 @@ pub struct BenchArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum BenchCommand {
-    /// Measure all that the manual reports of Squall alone, and print its tables
+    /// Run the benchmarks that the documentation reports for Squall, and print the tables
     #[command(after_help = examples_below(
-        "With --baseline, warns of each figure that is more than a tenth worse.",
+        "With --baseline, warns about each result that is more than 10% worse.",
         &["bench all -o json > before.json", "bench all --only startup,store --baseline before.json"],
     ))]
     All(BenchAllArgs),
@@ -36,26 +36,28 @@ pub enum BenchCommand {
         "bench store --workload get --clients 64 --duration 20s -o json",
     ]))]
     Store(BenchStoreArgs),
-    /// Measure the cost of many objects: memory, listing, restart
+    /// Measure memory usage, list latency and restart time with many objects
     #[command(after_help = examples(&["bench size --objects 150000 --value-bytes 2048"]))]
     Size(BenchSizeArgs),
-    /// Measure how fast a cluster starts, and what it uses while idle
+    /// Measure the startup time and idle resource usage of a cluster
     #[command(after_help = examples(&["bench startup --runs 10 --idle 60s"]))]
     Startup(BenchStartupArgs),
-    /// Measure how long writes stall after the leading apiserver is killed
+    /// Measure how long writes stall after the apiserver leader is killed
     #[command(after_help = examples(&["bench failover --rounds 20"]))]
     Failover(BenchFailoverArgs),
-    /// Measure a large Deployment: creation, a rollout, and a rollout whose leading controller-manager is killed
+    /// Measure the creation and rollout of a large Deployment
+    ///
+    /// The rollout is measured twice: without faults, and with the controller-manager leader killed midway.
     #[command(after_help = examples(&[
         "bench rollout --pods 1000 --nodes 20",
         "bench rollout --baseline earlier.json",
-        "bench rollout --pods 1000 --nodes 1000 --beside statefulset,daemonset,job",
+        "bench rollout --pods 1000 --nodes 1000 --compare-with statefulset,daemonset,job",
     ]))]
     Rollout(BenchRolloutArgs),
-    /// Measure thousands of nodes, and check Kubernetes' objectives for a cluster of such a size
+    /// Check a cluster with thousands of nodes against the Kubernetes scalability SLOs
     #[command(after_help = examples_below(
-        "Fills a cluster, rolls 1,000 pods, drains a node and kills both leaders. Exit code 1 if an objective is \
-         missed.",
+        "Fills a cluster with pods, rolls out 1,000 of them, drains a node and kills both leaders. Exits with 1 if an \
+         SLO is missed.",
         &["bench scale --nodes 5000 --pods 150000"],
     ))]
     Scale(BenchScaleArgs),
@@ -63,10 +65,10 @@ pub enum BenchCommand {
 
 #[derive(Debug, Args)]
 pub struct BenchAllArgs {
-    /// Measure only these
+    /// Run only these benchmarks
     #[arg(long, value_enum, value_delimiter = ',', value_name = "BENCHMARKS")]
     pub only: Vec<Benchmark>,
-    /// Markdown file whose tables are replaced by the new ones; its text stays
+    /// Update the tables in this Markdown file, leaving the other text unchanged
     #[arg(long, value_name = "FILE")]
     pub write: Option<PathBuf>,
     /// Output format
@@ -79,10 +81,10 @@ pub struct BenchStoreArgs {
     /// Operation that the clients perform
     #[arg(long, value_enum, default_value_t = Workload::Put)]
     pub workload: Workload,
-    /// Number of clients; several numbers are measured one after the other
+    /// Number of clients; a comma-separated list runs one measurement for each
     #[arg(long, value_delimiter = ',', default_value = "1,64")]
     pub clients: Vec<usize>,
-    /// Length of the measurement
+    /// Duration of the measurement
     #[arg(long, default_value = "10s", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub duration: Duration,
     /// Warm-up time before the measurement
@@ -123,7 +125,7 @@ pub struct BenchSizeArgs {
 
 #[derive(Debug, Args)]
 pub struct BenchFailoverArgs {
-    /// Number of times that the leader is killed
+    /// Number of times to kill the leader
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..))]
     pub rounds: u16,
     /// Output format
@@ -133,10 +135,10 @@ pub struct BenchFailoverArgs {
 
 #[derive(Debug, Args)]
 pub struct BenchStartupArgs {
-    /// Number of clusters, started one after the other
+    /// Number of times to start a cluster
     #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
     pub runs: u16,
-    /// How long to measure the last cluster while idle
+    /// How long to measure the idle resource usage of the last cluster
     #[arg(long, default_value = "20s", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub idle: Duration,
     #[command(flatten)]
@@ -148,16 +150,18 @@ pub struct BenchRolloutArgs {
     /// Number of pods
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(i32).range(4..=150_000))]
     pub pods: i32,
-    /// Number of nodes; each takes 110 pods
+    /// Number of nodes, each with capacity for 110 pods
     #[arg(long, default_value_t = 20, value_parser = clap::value_parser!(u16).range(1..=8_000))]
     pub nodes: u16,
-    /// Instead, compare the creation with that of other workloads' pods: three rounds in one cluster
-    #[arg(long, value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
+    /// Compare pod creation time with these workload kinds instead
+    ///
+    /// Runs three rounds in one cluster.
+    #[arg(long = "compare-with", alias = "beside", value_enum, value_delimiter = ',', value_name = "WORKLOADS")]
     pub beside: Vec<workloads::Workload>,
-    /// Give each node processes of its own, however many there are
+    /// Run each node in separate processes, regardless of the number of nodes
     #[arg(long)]
     pub processes: bool,
-    /// Timing: Kubernetes' constants, or all of them divided by ten
+    /// Timing profile of the cluster
     #[arg(long, value_enum, default_value = "fast")]
     pub timing: TimingProfile,
     /// Output format
@@ -170,10 +174,10 @@ pub struct BenchScaleArgs {
     /// Number of pods
     #[arg(long, default_value_t = 30_000, value_parser = clap::value_parser!(i32).range(10..=500_000))]
     pub pods: i32,
-    /// Number of nodes; each takes 110 pods
+    /// Number of nodes, each with capacity for 110 pods
     #[arg(long, default_value_t = 1_000, value_parser = clap::value_parser!(u16).range(1..=8_000))]
     pub nodes: u16,
-    /// Timing: Kubernetes' constants, or all of them divided by ten
+    /// Timing profile of the cluster
     #[arg(long, value_enum, default_value = "k8s")]
     pub timing: TimingProfile,
     /// Output format

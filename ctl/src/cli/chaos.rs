@@ -18,13 +18,13 @@ pub enum ChaosCommand {
     /// Describe a scenario: its purpose, faults and expectations
     #[command(after_help = examples(&["chaos explain client-interrupted"]))]
     Explain {
-        /// Name of a scenario, or a file
+        /// Name of a built-in scenario, or path to a scenario file
         scenario: String,
     },
-    /// Run scenarios, each on its own cluster, and give a verdict
+    /// Run scenarios on temporary clusters and report a verdict
     #[command(after_help = examples_below(
-        "Exit code 0: pass; 1: fail, a check did not hold; 3: degraded, all checks held but client requests failed; 4: \
-         inconclusive.",
+        "Exit codes: 0 for pass, 1 for fail (a check failed), 3 for degraded (all checks passed, but client requests \
+         failed), 4 for inconclusive.",
         &[
             "chaos run client-interrupted --report out.html",
             "chaos run my-scenario.yaml -o json",
@@ -32,16 +32,16 @@ pub enum ChaosCommand {
         ],
     ))]
     Run(ChaosRunArgs),
-    /// Run random scenarios; the seed determines what happens
+    /// Generate scenarios from a seed and run them
     #[command(after_help = examples_below(
-        "After a failure, the scenario runs again with fewer faults, to find those that cause it. Then the command \
-         that reproduces the failure is printed.",
+        "After a failure, the scenario is rerun with fewer faults to find the faults that cause the failure. A command \
+         that reproduces the failure is then printed.",
         &["chaos random --seed 7 --duration 30s", "chaos random --runs 20 --duration 20s"],
     ))]
     Random(ChaosRandomArgs),
-    /// Make one report of the results that several machines have written
+    /// Merge the results of several shards into one report
     #[command(after_help = examples_below(
-        "Exit code: that of the worst run, as with \"chaos run\".",
+        "Exits with the code of the worst run, like \"chaos run\".",
         &[
             "chaos random --seed 1 --runs 100 --shard 1/2 --results 1.json     on one machine",
             "chaos random --seed 1 --runs 100 --shard 2/2 --results 2.json     on another",
@@ -49,10 +49,10 @@ pub enum ChaosCommand {
         ],
     ))]
     Merge(MergeArgs),
-    /// Show a cluster as its journal has it, for this program and kubectl to look at
+    /// Serve the cluster state recorded in a journal through a read-only apiserver
     #[command(after_help = examples_below(
-        "Each apiserver keeps a journal in its data folder. Runs that fail keep their folders, and \"chaos run \
-         --keep\" keeps any. Look at the replay from another terminal, with this program or kubectl.",
+        "Each apiserver keeps a journal in its data directory. The directory is kept after a failed run, or after any \
+         run with \"chaos run --keep\". Inspect the replay from another terminal, with this CLI or kubectl.",
         &[
             "chaos replay /tmp/run/cluster/data/apiserver-0/journal --revision 1042",
             "--kubeconfig replay/kubeconfig history pods",
@@ -63,12 +63,12 @@ pub enum ChaosCommand {
 
 #[derive(Debug, Args)]
 pub struct ReplayArgs {
-    /// Folder with the files of a journal, or one file
+    /// Journal directory, or a single journal file
     pub journal: PathBuf,
-    /// Revision to show [default: the last]
+    /// Revision to serve [default: the latest]
     #[arg(long)]
     pub revision: Option<u64>,
-    /// Folder for the replay; it is removed in the end
+    /// Working directory for the replay, removed on exit
     #[arg(long, default_value = "replay", value_name = "DIR")]
     pub dir: PathBuf,
 }
@@ -84,8 +84,10 @@ pub struct ChaosRandomArgs {
     /// How long each scenario makes changes and injects faults
     #[arg(long, default_value = "30s", value_parser = squall_api::duration::parse)]
     pub duration: Duration,
-    /// Run only this share of the scenarios: 0/4 to 3/4, or 1/4 to 4/4, on four machines with the same seed
-    #[arg(long, value_name = "NUMBER/OF", requires = "seed")]
+    /// Run only one shard of the scenarios, like 1/4
+    ///
+    /// Shards can be numbered from 0 (0/4 to 3/4) or from 1 (1/4 to 4/4). Use the same seed for every shard.
+    #[arg(long, value_name = "INDEX/TOTAL", requires = "seed")]
     pub shard: Option<Shard>,
     /// Inject only these faults, numbered from 0
     #[arg(long, value_delimiter = ',', value_name = "NUMBER")]
@@ -95,7 +97,7 @@ pub struct ChaosRandomArgs {
     pub no_shrink: bool,
     #[command(flatten)]
     pub outputs: ReportArgs,
-    /// Disable a protection, to check that the verdict notices
+    /// Disable a safety mechanism to verify that the checks detect its absence
     #[arg(long, value_name = "MUTANT")]
     pub mutant: Option<String>,
     /// Output format
@@ -112,24 +114,26 @@ pub struct ChaosListArgs {
 
 #[derive(Debug, Args)]
 pub struct ChaosRunArgs {
-    /// Names of scenarios, or files
+    /// Names of built-in scenarios, or paths to scenario files
     #[arg(required_unless_present = "all")]
     pub scenarios: Vec<String>,
     /// Run all built-in scenarios
     #[arg(long, conflicts_with = "scenarios")]
     pub all: bool,
-    /// Run only this arm
+    /// Run only this arm (one of the scenario's parallel step lists)
     #[arg(long, value_name = "NAME")]
     pub arm: Option<String>,
     #[command(flatten)]
     pub outputs: ReportArgs,
-    /// Disable a protection, to check that the verdict notices: a name, or `own` for the one that the scenario names
+    /// Disable a safety mechanism to verify that the checks detect its absence
+    ///
+    /// Pass the name of a mutant, or `own` for the mutant that the scenario declares.
     #[arg(long, value_name = "MUTANT")]
     pub mutant: Option<String>,
-    /// Timing: Kubernetes' constants, or all of them divided by ten
+    /// Timing profile of the cluster
     #[arg(long, value_enum, default_value_t = TimingProfile::Fast)]
     pub timing: TimingProfile,
-    /// Keep the cluster's folder with its logs
+    /// Keep the cluster directory and its logs after the run
     #[arg(long)]
     pub keep: bool,
     /// Output format
@@ -140,7 +144,7 @@ pub struct ChaosRunArgs {
 /// The files to write after the last run.
 #[derive(Debug, Args)]
 pub struct ReportArgs {
-    /// Write a report as one HTML file
+    /// Write a self-contained HTML report
     #[arg(long, value_name = "FILE")]
     pub report: Option<PathBuf>,
     /// Write the results as JUnit XML
@@ -153,7 +157,7 @@ pub struct ReportArgs {
 
 #[derive(Debug, Args)]
 pub struct MergeArgs {
-    /// Files that --results has written
+    /// Files written by --results
     #[arg(required = true)]
     pub files: Vec<PathBuf>,
     #[command(flatten)]
@@ -163,12 +167,12 @@ pub struct MergeArgs {
     pub output: Option<StatusOutput>,
 }
 
-/// A share of many runs.
+/// One shard of a series of runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Shard {
-    /// Its number, counted from 0 or from 1.
+    /// The shard index, counted from 0 or from 1.
     pub number: u64,
-    /// How many there are.
+    /// The total number of shards.
     pub of: u64,
 }
 
@@ -181,7 +185,7 @@ impl FromStr for Shard {
             Some(Self { number: number.parse().ok()?, of: of.parse().ok()? })
         };
         read().filter(|shard| shard.of > 0 && shard.number <= shard.of).ok_or_else(|| {
-            format!("{text:?} is no share of the runs; write it like 1/4, from 0/4 to 3/4 or from 1/4 to 4/4")
+            format!("invalid shard {text:?}: expected INDEX/TOTAL, like 1/4 (numbered 0/4 to 3/4, or 1/4 to 4/4)")
         })
     }
 }

@@ -10,7 +10,7 @@ use super::lab::StatusOutput;
 
 #[derive(Debug, Subcommand)]
 pub enum ClusterCommand {
-    /// Start a cluster, or the missing members of one
+    /// Start a cluster, or restart its stopped members
     #[command(after_help = examples(&[
         "cluster up --detach",
         "cluster up --nodes 5 --timing k8s",
@@ -19,8 +19,8 @@ pub enum ClusterCommand {
     Up(UpArgs),
     /// Show the state of every member
     Status(StatusArgs),
-    /// Compare the states of all apiservers
-    #[command(after_help = "Exit code 0 if they are the same, 1 if they differ or an apiserver does not respond.")]
+    /// Check that all apiservers have the same state
+    #[command(after_help = "Exits with 0 if the states match, or 1 if they differ or an apiserver does not respond.")]
     Check(DirArgs),
     /// Show the metrics of an apiserver in Prometheus format
     #[command(after_help = examples(&["cluster metrics apiserver-0 | grep fsync"]))]
@@ -33,40 +33,40 @@ pub enum ClusterCommand {
     Pause(MemberArgs),
     /// Resume frozen members (SIGCONT)
     Resume(MemberArgs),
-    /// Restart members; running ones are stopped first
+    /// Restart members, stopping them first if they are running
     Restart(MemberArgs),
     /// Start another apiserver and add it to the Raft group
     #[command(after_help = examples(&["cluster add apiserver"]))]
     Add(AddArgs),
-    /// Remove an apiserver, running or not, from the Raft group, and delete its data
+    /// Remove an apiserver from the Raft group and delete its data
     #[command(after_help = examples_below(
-        "To replace an apiserver whose data is lost, remove it and add another.",
+        "The apiserver does not need to be running. To replace an apiserver whose data is lost, remove it and add another.",
         &["cluster remove apiserver-1", "cluster add apiserver"],
     ))]
     Remove(RemoveArgs),
     /// Show the log of a member
     Logs(LogsArgs),
-    /// Plan a cluster on several hosts: write for each its certificates, flags and routes
+    /// Generate the certificates, flags and routes for a multi-host cluster
     #[command(after_help = examples_below(
-        "The list of hosts, hosts.yaml:\n  hosts:\n  - {name: alpha, address: 192.0.2.1}\n  \
+        "Example hosts.yaml:\n  hosts:\n  - {name: alpha, address: 192.0.2.1}\n  \
          - {name: beta, address: 192.0.2.2}\n  - {name: gamma, address: 192.0.2.3, nodes: 4}\n\n\
-         Change it and run the command again to add, remove or replace hosts.",
+         Edit the file and run the command again to add, remove or replace hosts.",
         &["cluster plan --hosts hosts.yaml"],
     ))]
     Plan(PlanArgs),
-    /// Run the members of this host, as planned
+    /// Run this host's members of a multi-host cluster
     #[command(after_help = examples(&["cluster join squall-plan/alpha"]))]
     Join(JoinArgs),
-    /// Take a host that is not in the list any more out of the cluster
+    /// Remove a host from the cluster after it was removed from the hosts file
     #[command(after_help = examples(&["cluster leave gamma --plan squall-plan"]))]
     Leave(LeaveArgs),
-    /// Stop all members; the data stays unless --delete is given
+    /// Stop all members, keeping their data unless --delete is given
     Down(DownArgs),
 }
 
 #[derive(Debug, Clone, Args)]
 pub struct DirArgs {
-    /// Folder of the cluster [default: .squall in this folder or one above]
+    /// Cluster directory [default: .squall in the current directory or a parent]
     #[arg(long, value_name = "DIR")]
     pub dir: Option<PathBuf>,
 }
@@ -80,42 +80,50 @@ pub struct ShapeArgs {
     /// Number of controller-managers [default: 2]
     #[arg(long)]
     pub controller_managers: Option<usize>,
-    /// Number of nodes [default: 3]. From 16 on, they share a process
+    /// Number of nodes [default: 3]
+    ///
+    /// With 16 or more nodes, all nodes run in one process.
     #[arg(long)]
     pub nodes: Option<usize>,
-    /// Give each node processes of its own, however many there are
+    /// Run each node in separate processes, regardless of the number of nodes
     #[arg(long)]
     pub processes: bool,
-    /// Run all nodes in one process, however few there are: it costs less, but no node can be frozen alone
+    /// Run all nodes in one process, regardless of the number of nodes
+    ///
+    /// This uses fewer resources, but nodes cannot be frozen individually.
     #[arg(long, conflicts_with_all = ["processes", "links"])]
     pub shared: bool,
-    /// Timing: Kubernetes' constants, or all of them divided by ten [default: fast]
+    /// Timing profile of the cluster [default: fast]
     #[arg(long, value_enum)]
     pub timing: Option<TimingProfile>,
-    /// Connect the members through links that the command "fault" can cut and slow down
+    /// Route traffic between members through proxies, so that "fault" can cut or delay it
     #[arg(long)]
     pub links: bool,
-    /// Let services try another pod when one refuses a connection, which Kubernetes does not
+    /// Retry another pod of a Service when a connection is refused (Kubernetes does not)
     #[arg(long)]
     pub retry_backends: bool,
-    /// Keep no journal of the changes and their authors, which "history" and "--at" read
+    /// Disable the journal of changes, which "history" and "--at" require
     #[arg(long)]
     pub no_journal: bool,
-    /// What it wrote is in the journal
+    /// Accepted for compatibility; writes are now recorded in the journal
     #[arg(long, hide = true, conflicts_with = "no_journal")]
     pub write_log: bool,
-    /// Parts to leave out, for programs of others that take their place
-    #[arg(long, value_name = "PARTS", value_enum, value_delimiter = ',')]
+    /// Components to leave out, so that you can run your own
+    #[arg(long, value_name = "COMPONENTS", value_enum, value_delimiter = ',')]
     pub without: Vec<Part>,
-    /// File that describes images, in addition to the built-in ones
+    /// Image catalog to use in addition to the built-in images
     #[arg(long, value_name = "FILE")]
     pub images: Option<PathBuf>,
-    /// Pull no image that is in no catalogue. Without this, such an image is a small web server
+    /// Fail to pull images that are not in a catalog
+    ///
+    /// By default, an unknown image is simulated as a small web server.
     #[arg(long)]
     pub strict_images: bool,
-    /// How to run the programs of images such as process:./web: auto (in namespaces, or else under Landlock), isolated
-    /// (only in namespaces), plain (unconfined, with all of your rights) or off [default: auto]
-    #[arg(long, value_name = "HOW", value_enum, hide_possible_values = true)]
+    /// How to run process images such as process:./web [default: auto]
+    ///
+    /// "auto" uses Linux namespaces and falls back to Landlock. "isolated" requires namespaces. "plain" runs the
+    /// process unconfined, with all of your privileges. "off" disables process images.
+    #[arg(long, value_name = "MODE", value_enum, hide_possible_values = true)]
     pub process_images: Option<ProcessImages>,
 }
 
@@ -123,11 +131,13 @@ pub struct ShapeArgs {
 pub struct UpArgs {
     #[command(flatten)]
     pub shape: ShapeArgs,
-    /// Return when the cluster is ready, and leave it running
+    /// Run in the background, and return when the cluster is ready
     #[arg(long)]
     pub detach: bool,
-    /// Stop the cluster as soon as the process with this id has ended, and delete it if this command has created it
-    #[arg(long, value_name = "PID", conflicts_with = "detach")]
+    /// Stop the cluster when the process with this PID exits
+    ///
+    /// The cluster is also deleted if this command created it.
+    #[arg(long = "exit-with", alias = "end-with", value_name = "PID", conflicts_with = "detach")]
     pub end_with: Option<u32>,
     #[command(flatten)]
     pub dir: DirArgs,
@@ -144,7 +154,9 @@ pub struct StatusArgs {
 
 #[derive(Debug, Args)]
 pub struct MemberArgs {
-    /// Members: apiserver-0, controller-manager-1, kubelet-2, runtime-2, or node-2 for a kubelet and its runtime
+    /// Member names, like apiserver-0, controller-manager-1, kubelet-2 or runtime-2
+    ///
+    /// A node name, like node-2, selects the node's kubelet and its runtime.
     #[arg(required = true)]
     pub members: Vec<String>,
     #[command(flatten)]
@@ -184,14 +196,14 @@ pub struct LogsArgs {
 
 #[derive(Debug, Args)]
 pub struct DownArgs {
-    /// Also delete the folder with all data
+    /// Also delete the cluster directory and all of its data
     #[arg(long)]
     pub delete: bool,
     #[command(flatten)]
     pub dir: DirArgs,
 }
 
-/// The folder of a plan, if no flag names another.
+/// The default directory for a multi-host plan.
 const PLAN: &str = "squall-plan";
 
 #[derive(Debug, Args)]
@@ -199,10 +211,10 @@ pub struct PlanArgs {
     /// YAML file with the list of hosts
     #[arg(long, value_name = "FILE")]
     pub hosts: PathBuf,
-    /// Folder for the plan, which has the cluster's secrets
+    /// Directory to write the plan to; it will contain the cluster's secrets
     #[arg(long, value_name = "DIR", default_value = PLAN)]
     pub plan: PathBuf,
-    /// Also write the values of the Helm chart, to run each host as a pod of a Kubernetes cluster
+    /// Also write Helm values that run each host as a pod in a Kubernetes cluster
     #[arg(long, value_name = "FILE")]
     pub values: Option<PathBuf>,
     /// Output format
@@ -212,9 +224,9 @@ pub struct PlanArgs {
 
 #[derive(Debug, Args)]
 pub struct JoinArgs {
-    /// Folder of this host in the plan, or its copy
+    /// This host's directory in the plan, or a copy of that directory
     pub folder: PathBuf,
-    /// Copy the folder to this one first, and keep all data there
+    /// Copy the host's directory here first, and store all data in the copy
     #[arg(long = "in", value_name = "DIR")]
     pub elsewhere: Option<PathBuf>,
 }
@@ -223,17 +235,17 @@ pub struct JoinArgs {
 pub struct LeaveArgs {
     /// Name of the host
     pub host: String,
-    /// Folder of the plan
+    /// Directory that contains the plan
     #[arg(long, value_name = "DIR", default_value = PLAN)]
     pub plan: PathBuf,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum SnapshotCommand {
-    /// Save all data of the apiservers to a file
+    /// Save the cluster's data to a file
     #[command(after_help = examples(&["snapshot save before.snapshot"]))]
     Save(SaveArgs),
-    /// Check a snapshot and summarize its content
+    /// Verify a snapshot and summarize its contents
     #[command(after_help = examples(&["snapshot status before.snapshot -o json"]))]
     Status(SummaryArgs),
     /// Create a new cluster from a snapshot
@@ -266,7 +278,7 @@ pub struct RestoreArgs {
     pub file: PathBuf,
     #[command(flatten)]
     pub shape: ShapeArgs,
-    /// Folder of the new cluster
+    /// Directory for the new cluster
     #[arg(long, default_value = ".squall", value_name = "DIR")]
     pub dir: PathBuf,
 }

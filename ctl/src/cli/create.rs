@@ -1,4 +1,4 @@
-//! The flags of `squall create`: files, or what an object of a name is made of.
+//! The flags of `squall create` and its subcommands.
 
 use clap::{Args, Subcommand};
 use squall_lab::help::examples;
@@ -52,7 +52,7 @@ pub enum CreateCommand {
         #[command(flatten)]
         change: ChangeArgs,
     },
-    /// Request a token of a service account, or a kubeconfig that acts as it
+    /// Request a token or a kubeconfig for a service account
     #[command(after_help = examples(&[
         "create token robot --duration 24h",
         "create token robot -o kubeconfig > robot.kubeconfig",
@@ -69,13 +69,13 @@ pub enum CreateCommand {
         "create cronjob tick --image=busybox --schedule='* * * * *' -- date",
     ]))]
     Cronjob(CreateCronJobArgs),
-    /// Create a disruption budget
+    /// Create a pod disruption budget
     #[command(visible_alias = "pdb", after_help = examples(&["create pdb kubia --selector=app=kubia --min-available=50%"]))]
     Poddisruptionbudget(CreateBudgetArgs),
-    /// Create a quota of a namespace
+    /// Create a resource quota
     #[command(visible_alias = "resourcequota", after_help = examples(&["create quota small --hard=cpu=1,memory=1Gi,pods=10"]))]
     Quota(CreateQuotaArgs),
-    /// Create a class of priority
+    /// Create a priority class
     #[command(visible_alias = "pc", after_help = examples(&["create priorityclass high --value=1000"]))]
     Priorityclass(CreatePriorityClassArgs),
     /// Create an ingress
@@ -86,15 +86,15 @@ pub enum CreateCommand {
     /// Create a role
     #[command(after_help = examples(&["create role reader --verb=get,list,watch --resource=pods,pods/log"]))]
     Role(CreateRoleArgs),
-    /// Create a role of the cluster
+    /// Create a cluster role
     #[command(after_help = examples(&[
         "create clusterrole scaler --verb=get,update --resource=deployments.apps/scale",
     ]))]
     Clusterrole(CreateClusterRoleArgs),
-    /// Give a role to users, groups or service accounts, within a namespace
+    /// Grant a role to users, groups or service accounts in one namespace
     #[command(after_help = examples(&["create rolebinding readers --role=reader --serviceaccount=default:robot"]))]
     Rolebinding(CreateBindingArgs),
-    /// Give a ClusterRole to users, groups or service accounts, in the whole cluster
+    /// Grant a ClusterRole to users, groups or service accounts in all namespaces
     #[command(after_help = examples(&["create clusterrolebinding eve --clusterrole=view --user=eve"]))]
     Clusterrolebinding(CreateBindingArgs),
     /// Create a service
@@ -106,7 +106,7 @@ pub enum CreateCommand {
 pub struct CreateDeploymentArgs {
     /// Name of the deployment
     pub name: String,
-    /// Image of a container; may be repeated
+    /// Container image; may be repeated
     #[arg(long, required = true, value_delimiter = ',')]
     pub image: Vec<String>,
     /// Number of replicas
@@ -115,7 +115,7 @@ pub struct CreateDeploymentArgs {
     /// Port that the first container listens on
     #[arg(long)]
     pub port: Option<i32>,
-    /// Command of the container
+    /// Command to run in the container
     #[arg(last = true)]
     pub command: Vec<String>,
     #[command(flatten)]
@@ -126,13 +126,15 @@ pub struct CreateDeploymentArgs {
 pub struct CreateIngressArgs {
     /// Name of the ingress
     pub name: String,
-    /// Where requests go, as HOST/PATH=SERVICE:PORT[,tls[=SECRET]]; a path with a * at its end stands for all below it
+    /// Routing rule, as HOST/PATH=SERVICE:PORT[,tls[=SECRET]]
+    ///
+    /// A path that ends in * matches by prefix.
     #[arg(long)]
     pub rule: Vec<String>,
-    /// Where other requests go
+    /// Backend for requests that match no rule
     #[arg(long, value_name = "SERVICE:PORT")]
     pub default_backend: Option<String>,
-    /// Class of the ingress
+    /// Ingress class name
     #[arg(long)]
     pub class: Option<String>,
     /// Annotation of the ingress; may be repeated
@@ -149,10 +151,10 @@ pub struct CreateJobArgs {
     /// Image of the container
     #[arg(long)]
     pub image: Option<String>,
-    /// Cron job to take everything from, as cronjob/NAME
+    /// Create the job from the template of this cron job
     #[arg(long, value_name = "cronjob/NAME")]
     pub from: Option<String>,
-    /// Command of the container
+    /// Command to run in the container
     #[arg(last = true)]
     pub command: Vec<String>,
     #[command(flatten)]
@@ -166,13 +168,13 @@ pub struct CreateCronJobArgs {
     /// Image of the container
     #[arg(long)]
     pub image: String,
-    /// When jobs start, like "*/5 * * * *"
+    /// Schedule in cron format, like "*/5 * * * *"
     #[arg(long)]
     pub schedule: String,
-    /// Whether a container that fails starts again: OnFailure or Never
+    /// Restart policy: OnFailure or Never
     #[arg(long, default_value = "OnFailure")]
     pub restart: String,
-    /// Command of the container
+    /// Command to run in the container
     #[arg(last = true)]
     pub command: Vec<String>,
     #[command(flatten)]
@@ -185,28 +187,28 @@ pub enum CreateServiceCommand {
     Clusterip {
         #[command(flatten)]
         service: CreateServiceArgs,
-        /// Address of the service; None for a service without one
+        /// Cluster IP of the service, or None for a headless service
         #[arg(long, value_name = "ADDRESS")]
         clusterip: Option<String>,
     },
-    /// Create a service that is reachable at a port of each node
+    /// Create a service that is exposed on a port of every node
     Nodeport {
         #[command(flatten)]
         service: CreateServiceArgs,
-        /// Port of each node
+        /// Port to expose on every node
         #[arg(long, value_name = "PORT")]
         node_port: Option<u16>,
     },
-    /// Create a service that is reachable at its own address
+    /// Create a service that is exposed through a load balancer
     Loadbalancer {
         #[command(flatten)]
         service: CreateServiceArgs,
     },
-    /// Create a service that is another name for a host
+    /// Create a service that is a DNS alias for an external host
     Externalname {
         #[command(flatten)]
         service: CreateServiceArgs,
-        /// Name of the host
+        /// DNS name of the external host
         #[arg(long, value_name = "HOST")]
         external_name: String,
     },
@@ -227,10 +229,10 @@ pub struct CreateServiceArgs {
 pub struct CreateQuotaArgs {
     /// Name of the quota
     pub name: String,
-    /// Limits of the namespace
+    /// Hard limits for the namespace
     #[arg(long, value_name = "RESOURCE=AMOUNT,...")]
     pub hard: Option<String>,
-    /// Count only objects in all these scopes
+    /// Count only objects that match all of these scopes
     #[arg(long, value_name = "SCOPE,...")]
     pub scopes: Option<String>,
     #[command(flatten)]
@@ -241,13 +243,13 @@ pub struct CreateQuotaArgs {
 pub struct CreateBudgetArgs {
     /// Name of the budget
     pub name: String,
-    /// Labels of the pods
+    /// Label selector for the pods
     #[arg(long, value_name = "KEY=VALUE,...")]
     pub selector: Option<String>,
-    /// So many pods have to stay available, as a number or a percentage
+    /// Minimum number or percentage of pods that must stay available
     #[arg(long, value_name = "PODS")]
     pub min_available: Option<String>,
-    /// So many pods may be unavailable, as a number or a percentage
+    /// Maximum number or percentage of pods that can be unavailable
     #[arg(long, value_name = "PODS")]
     pub max_unavailable: Option<String>,
     #[command(flatten)]
@@ -258,16 +260,16 @@ pub struct CreateBudgetArgs {
 pub struct CreatePriorityClassArgs {
     /// Name of the class
     pub name: String,
-    /// Priority of its pods
+    /// Priority of the pods that use this class
     #[arg(long, default_value_t = 0, allow_negative_numbers = true)]
     pub value: i32,
-    /// Whether pods without a class have it
+    /// Use this class for pods that do not specify one
     #[arg(long, num_args = 0..=1, default_missing_value = "true", require_equals = true, default_value_t = false, action = clap::ArgAction::Set)]
     pub global_default: bool,
-    /// What the class is for
+    /// Description of when to use this class
     #[arg(long)]
     pub description: Option<String>,
-    /// Whether its pods may take the place of others: PreemptLowerPriority or Never
+    /// Preemption policy: PreemptLowerPriority or Never
     #[arg(long, value_name = "POLICY", default_value = "PreemptLowerPriority")]
     pub preemption_policy: String,
     #[command(flatten)]

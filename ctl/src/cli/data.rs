@@ -5,16 +5,16 @@ use squall_lab::help::examples;
 
 use super::ChangeArgs;
 
-/// Where the entries come from.
+/// The sources of the entries of a ConfigMap or Secret.
 #[derive(Debug, Default, Args)]
 pub struct EntryArgs {
-    /// Entry as KEY=VALUE; may be repeated
+    /// Add a literal entry; may be repeated
     #[arg(long, value_name = "KEY=VALUE")]
     pub from_literal: Vec<String>,
-    /// Entry from a file, as FILE or KEY=FILE, or all files of a folder
+    /// Add a file as an entry (FILE or KEY=FILE), or add every file in a directory
     #[arg(long, value_name = "FILE", value_delimiter = ',')]
     pub from_file: Vec<String>,
-    /// An entry for each line KEY=VALUE of a file
+    /// Add an entry for each KEY=VALUE line of a file
     #[arg(long, value_name = "FILE", value_delimiter = ',')]
     pub from_env_file: Vec<String>,
 }
@@ -31,7 +31,7 @@ pub struct CreateConfigMapArgs {
 
 #[derive(Debug, Subcommand)]
 pub enum CreateSecretCommand {
-    /// Create a secret from words and files
+    /// Create a secret from literal values and files
     #[command(after_help = examples(&[
         "create secret generic db --from-literal=username=app --from-literal=password=secret",
         "create secret generic db --from-file=password=password.txt",
@@ -39,7 +39,7 @@ pub enum CreateSecretCommand {
     Generic(CreateSecretArgs),
     /// Create a secret from a certificate and its key
     Tls(CreateTlsSecretArgs),
-    /// Create a secret with which images are pulled
+    /// Create a secret for pulling images from a registry
     DockerRegistry(CreateRegistrySecretArgs),
 }
 
@@ -60,10 +60,10 @@ pub struct CreateSecretArgs {
 pub struct CreateTlsSecretArgs {
     /// Name of the secret
     pub name: String,
-    /// File with the certificate
+    /// Path to the PEM certificate
     #[arg(long, value_name = "FILE")]
     pub cert: String,
-    /// File with the key
+    /// Path to the PEM private key
     #[arg(long, value_name = "FILE")]
     pub key: String,
     #[command(flatten)]
@@ -77,16 +77,16 @@ pub struct CreateRegistrySecretArgs {
     /// Address of the registry
     #[arg(long, value_name = "URL", default_value = "https://index.docker.io/v1/")]
     pub docker_server: String,
-    /// Name of the user
+    /// User name for the registry
     #[arg(long, value_name = "NAME", default_value = "")]
     pub docker_username: String,
-    /// Password of the user
+    /// Password for the registry
     #[arg(long, value_name = "PASSWORD", default_value = "")]
     pub docker_password: String,
-    /// Address of the user
+    /// Email address for the registry
     #[arg(long, value_name = "ADDRESS", default_value = "")]
     pub docker_email: String,
-    /// Docker's own file, instead of a name and a password
+    /// Docker config file to use instead of a user name and password
     #[arg(long, value_name = "FILE")]
     pub from_file: Vec<String>,
     #[command(flatten)]

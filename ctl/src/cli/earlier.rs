@@ -1,6 +1,7 @@
-//! Scripts written for an earlier release work: every command and flag that one had is still taken. The lists are in
-//! `tests/fixtures/releases`; a flag that takes a value ends in `=`. With `SQUALL_RELEASE=NAME`, the test writes that of
-//! this release.
+//! Checks that every command and flag of earlier releases is still accepted, so that existing scripts keep working.
+//!
+//! The lists are in `tests/fixtures/releases`. A flag that takes a value ends in `=`. Run the test with
+//! `SQUALL_RELEASE=NAME` to write the list for the current release.
 
 use std::path::Path;
 
@@ -10,7 +11,7 @@ use super::command;
 
 const LISTS: &str = "../tests/fixtures/releases";
 
-/// Every spelling of a flag: `--output=`, `-o=`.
+/// Returns every spelling of a flag, like `--output=` and `-o=`.
 fn spellings(arg: &Arg) -> Vec<String> {
     let value = if arg.get_action().takes_values() { "=" } else { "" };
     let long = arg.get_long().into_iter().chain(arg.get_all_aliases().unwrap_or_default());
@@ -18,7 +19,7 @@ fn spellings(arg: &Arg) -> Vec<String> {
     long.map(|long| format!("--{long}{value}")).chain(short.map(|short| format!("-{short}{value}"))).collect()
 }
 
-/// Whether a command takes a flag in the form that it had.
+/// Returns whether `command` accepts `flag`: with a value if `flag` ends in `=`, and without one otherwise.
 fn takes(command: &Command, flag: &str) -> bool {
     let (name, had_value) = flag.strip_suffix('=').map_or((flag, false), |name| (name, true));
     command.get_arguments().any(|arg| {
@@ -29,7 +30,7 @@ fn takes(command: &Command, flag: &str) -> bool {
     })
 }
 
-/// Lists what a command and those below it take.
+/// Appends one line with the flags of `command`, and one for each of its subcommands.
 fn list(command: &Command, path: &str, lines: &mut Vec<String>) {
     let own = command.get_arguments().filter(|arg| path.is_empty() || !arg.is_global_set());
     let flags: Vec<String> = own.flat_map(spellings).collect();

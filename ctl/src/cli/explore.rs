@@ -1,4 +1,4 @@
-//! The flags of `explore` and `envtest`, which test the controllers of users.
+//! The flags of `explore` and `envtest`, which test a user's controller.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,62 +10,65 @@ use squall_lab::explore::{Plan, Shard};
 
 use super::lab::StatusOutput;
 
-/// Flags of an exploration.
+/// The flags of `squall explore`.
 #[derive(Debug, Args)]
 pub struct ExploreArgs {
-    /// The program and its arguments, its flags after --; or a file with steps, and a program if it names none [default: explore.yaml]
+    /// Controller command to run, or a config file [default: explore.yaml]
+    ///
+    /// Put the controller's own flags after --. If the config file does not name a controller, pass the command after
+    /// the file.
     #[arg(value_name = "PROGRAM")]
     pub words: Vec<String>,
-    /// Explore Squall's own controllers
-    #[arg(long)]
-    pub own: bool,
-    /// Manifests: definitions and rights come before the program starts, each other file is a step [default: the definitions
-    /// in this project, and the objects of their kinds]
+    /// Test Squall's built-in controllers
+    #[arg(long = "builtin", alias = "own")] pub own: bool,
+    /// Manifests to apply [default: the project's CRDs and their custom resources]
+    ///
+    /// CRDs and RBAC objects are applied before the controller starts. Every other file is one step.
     #[arg(short, long, value_name = "PATH", value_delimiter = ',')]
     pub filename: Vec<PathBuf>,
-    /// A further step: a command like 'scale box one --replicas=5'
+    /// Add a step that runs a command, like 'scale box one --replicas=5'
     #[arg(long, value_name = "COMMAND")]
     pub then: Vec<String>,
-    /// Give the program only the rights of this service account: NAME or NAMESPACE/NAME
+    /// Run the controller with the permissions of this service account, as NAME or NAMESPACE/NAME
     #[arg(long, value_name = "NAME")]
     pub service_account: Option<String>,
-    /// Parts of the cluster whose place the program takes
-    #[arg(long, value_name = "PARTS", value_enum, value_delimiter = ',')]
+    /// Cluster components to leave out because the controller replaces them
+    #[arg(long, value_name = "COMPONENTS", value_enum, value_delimiter = ',')]
     pub without: Vec<Part>,
-    /// A kind or a field that may differ between runs: Secret, Box.status.attempts
+    /// Ignore a kind or field when comparing runs, like Secret or Box.status.attempts
     #[arg(long, value_name = "FIELD")]
     pub ignore: Vec<String>,
-    /// So long without a change is rest [default: 1s]
-    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
-    pub quiet: Option<Duration>,
-    /// So long the program may do nothing though something is left to do [default: 10s]
-    #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
-    pub patience: Option<Duration>,
-    /// Write explore.yaml from what the program does without faults, and play no plan
+    /// Treat the cluster as settled after this long without a change [default: 1s]
+    #[arg(long = "settle-time", alias = "quiet", value_name = "DURATION", value_parser = duration::parse)] pub quiet: Option<Duration>,
+    /// Stop waiting when the controller is idle this long with work remaining [default: 10s]
+    #[arg(long = "idle-timeout", alias = "patience", value_name = "DURATION", value_parser = duration::parse)] pub patience: Option<Duration>,
+    /// Generate explore.yaml from a run without faults, and exit
     #[arg(long)]
     pub new: bool,
-    /// Play only this plan, like '1 crash-after POST pods #2'
+    /// Run only this fault plan, like '1 crash-after POST pods #2'
     #[arg(long)]
     pub plan: Vec<Plan>,
-    /// Take only these steps, like 1,3; 0 for none
+    /// Run only these steps, like 1,3; use 0 to run no steps
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
     pub steps: Vec<usize>,
-    /// Play each plan so often
-    #[arg(long, value_name = "TIMES", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1000))]
+    /// Number of times to run each fault plan
+    #[arg(long, value_name = "COUNT", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=1000))]
     pub repeat: u16,
-    /// Play so many plans at most, the most promising first
+    /// Maximum number of fault plans to run
+    ///
+    /// The plans that are most likely to find a bug run first.
     #[arg(long, value_name = "NUMBER")]
     pub plans: Option<usize>,
-    /// Begin no plan after this time
+    /// Stop starting new fault plans after this long
     #[arg(long, value_name = "DURATION", value_parser = duration::parse)]
     pub time: Option<Duration>,
-    /// Play one part of the plans, like 2/4
-    #[arg(long, value_name = "PART")]
+    /// Run only one shard of the fault plans, like 2/4
+    #[arg(long, value_name = "INDEX/TOTAL")]
     pub shard: Option<Shard>,
-    /// Make one report of those that shards wrote with -o json, and play nothing
-    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "words")]
+    /// Merge the -o json results of several shards into one report, and exit
+    #[arg(long, value_name = "FILE", num_args = 1.., conflicts_with = "program")]
     pub merge: Vec<PathBuf>,
-    /// Number of clusters side by side [default: three for each processor, at most 16]
+    /// Number of clusters to run in parallel [default: three per CPU, at most 16]
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=64))]
     pub clusters: Option<u8>,
     /// Output format
@@ -78,7 +81,7 @@ pub struct ExploreArgs {
 
 #[derive(Debug, Args)]
 pub struct EnvtestArgs {
-    /// Folder for KUBEBUILDER_ASSETS
+    /// Directory to install into, for use as KUBEBUILDER_ASSETS
     #[arg(value_name = "DIR")]
     pub folder: PathBuf,
 }

@@ -1,4 +1,4 @@
-//! The flags of `squall fault`: those of each fault come from the lab's list.
+//! The flags of `squall fault`. The subcommand for each fault is derived from [`Fault`].
 
 use std::time::Duration;
 
@@ -13,12 +13,14 @@ use super::lab::StatusOutput;
 pub enum FaultCommand {
     #[command(flatten)]
     Inject(ByHand),
-    /// Make the disk of an apiserver slow or full: the older spelling of slow-disk and full-disk
+    /// Make the disk of an apiserver slow or full (alias of slow-disk and full-disk)
     #[command(hide = true)]
     Disk(DiskArgs),
-    /// List the faults in force and their effect so far
+    /// List the active faults and their effects so far
     List(FaultListArgs),
-    /// Heal a fault, or all: restore links, disks, clocks and watches, and get members running again
+    /// Heal one fault or all faults
+    ///
+    /// Restores links, disks, clocks and watches, and restarts or resumes members.
     #[command(after_help = examples(&["fault heal cut-1", "fault heal apiserver-0", "fault heal --all"]))]
     Heal(HealArgs),
 }
@@ -34,7 +36,7 @@ impl Subcommand for ByHand {
     fn augment_subcommands(command: Command) -> Command {
         let faults = Fault::augment_subcommands(Command::new("fault"));
         let with_flags = faults.get_subcommands().map(|fault| {
-            // The flags would replace what the fault says of itself.
+            // Adding the shared flags overwrites the fault's description, so restore it.
             let about = fault.get_about().cloned().unwrap_or_default();
             FaultFlags::augment_args(fault.clone()).about(about).long_about(None)
         });
@@ -66,10 +68,10 @@ impl FromArgMatches for ByHand {
 /// Flags that every fault accepts.
 #[derive(Debug, Args)]
 pub struct FaultFlags {
-    /// Name of the fault, for healing it [default: generated]
+    /// Name to refer to the fault by in "fault heal" [default: generated]
     #[arg(long)]
     pub name: Option<String>,
-    /// Wait this long, then heal the fault
+    /// Heal the fault after this long; the command waits until then
     #[arg(long = "for", value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub lasting: Option<Duration>,
     #[command(flatten)]

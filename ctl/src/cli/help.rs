@@ -1,4 +1,4 @@
-//! The help of this program itself: the first commands of a newcomer, then all commands by what they are for.
+//! The top-level help: commands to get started, followed by all commands grouped by purpose.
 
 use std::fmt::Write;
 
@@ -7,17 +7,17 @@ use squall_cluster::own_name;
 
 use super::Cli;
 
-/// The first commands to try, without the name of this program.
+/// The commands to get started with, without the binary name.
 const FIRST: [(&str, &str); 3] = [
-    ("demo", "roll out under load, crash both leaders, and judge the result"),
-    ("cluster up --detach", "start a cluster that stays, in .squall"),
+    ("demo", "run a rollout under load, crash both leaders, and check the result"),
+    ("cluster up --detach", "start a cluster in the background, with its data in .squall"),
     ("create -f examples/chapter/kubia-deployment-and-service-v1.yaml", "deploy an app"),
 ];
 
-/// Every command, by what it is for.
+/// All commands, grouped by purpose.
 const GROUPS: [(&str, &[&str]); 7] = [
-    ("The lab", &["demo", "test", "explore", "envtest", "ui", "watch", "chaos", "fault", "soak", "bench"]),
-    ("The cluster", &["cluster", "snapshot"]),
+    ("Test and observe", &["demo", "test", "explore", "envtest", "ui", "watch", "chaos", "fault", "soak", "bench"]),
+    ("Manage the cluster", &["cluster", "snapshot"]),
     (
         "Read objects",
         &["get", "describe", "history", "why", "events", "logs", "top", "wait", "diff", "explain", "api-resources"],
@@ -42,13 +42,13 @@ const GROUPS: [(&str, &[&str]); 7] = [
     ),
     ("Rollouts", &["rollout", "rolling-update"]),
     ("Nodes", &["cordon", "uncordon", "drain", "taint"]),
-    ("Others", &["auth", "config", "version", "completion", "help"]),
+    ("Other", &["auth", "config", "version", "completion", "help"]),
 ];
 
-/// Returns the command line with its help in groups.
+/// Returns the clap command, with a help template that groups the subcommands.
 pub fn command() -> Command {
     let mut command = Cli::command();
-    // With the command `help`, which clap adds.
+    // Building adds clap's `help` subcommand.
     command.build();
     let template = template(&command);
     Cli::command().help_template(template)
@@ -58,7 +58,7 @@ fn template(command: &Command) -> String {
     let styles = command.get_styles();
     let (header, literal) = (styles.get_header(), styles.get_literal());
     let width = GROUPS.iter().flat_map(|(_, names)| *names).map(|name| name.len()).max().unwrap_or(0);
-    let mut text = format!("{{about-with-newline}}\n{header}First commands:{header:#}\n");
+    let mut text = format!("{{about-with-newline}}\n{header}Getting started:{header:#}\n");
     for (line, about) in FIRST {
         writeln!(text, "  {literal}{} {line}{literal:#}\n      {about}", own_name()).unwrap_or_default();
     }
@@ -92,7 +92,7 @@ mod tests {
             own.get_subcommands().filter(|one| !one.is_hide_set()).map(Command::get_name).collect();
         let grouped: Vec<&str> = GROUPS.iter().flat_map(|(_, names)| *names).copied().collect();
         assert_eq!(grouped.iter().copied().collect::<BTreeSet<_>>(), known);
-        assert_eq!(grouped.len(), known.len(), "none is there twice");
+        assert_eq!(grouped.len(), known.len(), "a command is listed twice");
         let help = command().render_help().to_string();
         for line in help.lines() {
             assert!(line.chars().count() <= 100, "{line:?} is longer than 100 columns");
@@ -106,19 +106,19 @@ mod tests {
         }
     }
 
-    /// Set for the process in which this program is the one that is all programs.
+    /// Set in the child process that runs as the multi-call `squall` binary.
     const AS_ONE: &str = "SQUALL_HELP_AS_ONE";
-    /// The names under which a user may call this program.
+    /// The names that the CLI can be invoked by.
     const NAMES: [&str; 2] = ["ctl", "squall"];
 
-    /// The program has one name for as long as it runs. So this test runs in a process for each.
+    /// The binary name is fixed for the life of a process, so this test runs once per name in separate processes.
     #[test]
     fn help_has_the_name_by_which_the_program_is_called_and_no_other() {
         if std::env::var_os(AS_ONE).is_some() {
             Programs::are_this_one();
             assert_eq!(own_name(), "squall");
         } else {
-            let own = "cli::help::tests::help_has_the_name_by_which_the_program_is_called_and_no_other";
+            let own = "cli::help::tests::help_mentions_only_invoked_binary_name";
             let mut again = Process::new(std::env::current_exe().unwrap());
             let output = again.args(["--exact", own]).env(AS_ONE, "1").output().unwrap();
             let said = String::from_utf8_lossy(&output.stdout);

@@ -1,5 +1,4 @@
-//! Adds to a command line that clap refuses what its user may have meant: a verb that is spelt nearly so, or one that only
-//! kubectl has.
+//! Adds hints to clap's usage errors: a command with a similar spelling, or a note that only kubectl has the command.
 
 use clap::Command;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -7,7 +6,7 @@ use squall_api::spelling::nearest;
 
 use super::command;
 
-/// The verbs of kubectl that are missing here.
+/// The kubectl commands that Squall does not implement.
 const KUBECTL: [&str; 29] = [
     "alpha",
     "api-versions",
@@ -40,7 +39,7 @@ const KUBECTL: [&str; 29] = [
     "set subject",
 ];
 
-/// Returns the error with a hint. `words` are those of the command line, without the program's name.
+/// Adds a hint to `error`. `args` is the command line without the binary name.
 pub fn hinted(mut error: clap::Error, words: &[String]) -> clap::Error {
     let text = |kind| match error.get(kind) {
         Some(ContextValue::String(word)) => Some(word.clone()),
@@ -53,11 +52,11 @@ pub fn hinted(mut error: clap::Error, words: &[String]) -> clap::Error {
     let (parent, path) = parent(&whole, words, &word);
     if KUBECTL.contains(&path.as_str()) {
         let said = format!(
-            "only kubectl has the verb '{path}'; it works on the same cluster: kubectl --kubeconfig .squall/kubeconfig {path}"
+            "'{path}' is only available in kubectl, which works with the same cluster: kubectl --kubeconfig .squall/kubeconfig {path}"
         );
         return whole.error(ErrorKind::InvalidSubcommand, said);
     }
-    // clap's own guess counts letters that are alike, and takes `gte` for `test`.
+    // clap's own similarity measure suggests `test` for `gte`, so use edit distance instead.
     if verb.is_some() {
         let verbs = parent.get_subcommands().filter(|verb| !verb.is_hide_set()).map(Command::get_name);
         if let Some(meant) = nearest(&word, verbs) {
@@ -67,7 +66,7 @@ pub fn hinted(mut error: clap::Error, words: &[String]) -> clap::Error {
     error
 }
 
-/// Returns the command that a word was said to, and the whole verb: `create secret`.
+/// Returns the parent command of the `unknown` argument, and the full command path, like `create secret`.
 fn parent<'a>(whole: &'a Command, words: &[String], unknown: &str) -> (&'a Command, String) {
     let (mut parent, mut path) = (whole, String::new());
     for word in words.iter().take_while(|word| *word != unknown) {
@@ -104,12 +103,12 @@ mod tests {
     fn a_verb_of_kubectl_is_named_as_such() {
         for line in ["exec x -- ls", "-n x port-forward svc/a 80", "config set a b", "config use-context x"] {
             let said = said(line);
-            assert!(said.contains("only kubectl has the verb") && said.contains("--kubeconfig"), "{said}");
+            assert!(said.contains("only available in kubectl") && said.contains("--kubeconfig"), "{said}");
         }
         let mut known = command();
         known.build();
         let has =
             |path: &&str| path.split(' ').try_fold(&known, |command, word| command.find_subcommand(word)).is_some();
-        assert_eq!(KUBECTL.iter().find(|path| has(path)), None, "is a verb here too");
+        assert_eq!(KUBECTL.iter().find(|path| has(path)), None, "Squall implements this command");
     }
 }

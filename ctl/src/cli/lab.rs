@@ -1,4 +1,4 @@
-//! The flags of `squall demo` and `squall soak`, and types that other commands of the lab share with them.
+//! The flags of `squall demo` and `squall soak`, and types shared with the other lab commands.
 
 use std::time::Duration;
 
@@ -6,16 +6,16 @@ use clap::{Args, ValueEnum};
 use squall_cluster::TimingProfile;
 use squall_lab::soak::LONGEST_MS;
 
-/// Flags for a cluster that lives only as long as the command.
+/// Flags for a temporary cluster.
 #[derive(Debug, Args)]
 pub struct LabArgs {
     /// Number of nodes
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=100))]
     pub nodes: u8,
-    /// Timing: Kubernetes' constants, or all of them divided by ten
+    /// Timing profile of the cluster
     #[arg(long, value_enum, default_value_t = TimingProfile::Fast)]
     pub timing: TimingProfile,
-    /// Output format of the result on standard output
+    /// Output format
     #[arg(short, long, value_enum)]
     pub output: Option<StatusOutput>,
 }
@@ -31,7 +31,7 @@ pub struct SoakArgs {
     /// Run until at least this many faults are injected
     #[arg(long, default_value_t = 20, conflicts_with = "duration", value_parser = clap::value_parser!(u64).range(1..))]
     pub faults: u64,
-    /// Run for this long, and inject one fault after the other
+    /// Run for this long, injecting faults continuously
     #[arg(long, value_parser = duration_of_soak)]
     pub duration: Option<Duration>,
     /// Number of clients that write
@@ -48,12 +48,12 @@ pub struct SoakArgs {
     pub output: Option<StatusOutput>,
 }
 
-/// At most a day: all faults are drawn in advance.
+/// Parses the duration of a soak test. The limit is one day, because the fault schedule is generated in advance.
 fn duration_of_soak(text: &str) -> Result<Duration, String> {
     let duration = squall_api::duration::parse(text)?;
     match duration.as_millis() <= LONGEST_MS.into() {
         true => Ok(duration),
-        false => Err("a soak lasts 24h at most; run another one, with another seed".to_owned()),
+        false => Err("a soak test can last at most 24h; for more coverage, run it again with a different seed".to_owned()),
     }
 }
 

@@ -1,4 +1,4 @@
-//! The command line as clap definitions. No logic.
+//! The clap definitions of the command line. The commands are implemented in `commands`.
 
 mod access;
 mod bench;
@@ -73,13 +73,14 @@ pub use write::{
     ManifestArgs, MarkArgs, Part, PatchArgs, PatchForm, ReplaceArgs, RunArgs, ScaleArgs,
 };
 
-/// A crash lab for rollouts: a real, Raft-replicated, Kubernetes-shaped control plane on your laptop.
+/// Test what your users will see when you deploy, on a real Kubernetes-compatible control plane with simulated
+/// kubelets.
 #[derive(Debug, Parser)]
 #[command(name = own_name(), bin_name = own_name(), version, after_help = examples(&[
     "set image deployment kubia nodejs=luksa/kubia:v2",
     "rollout status deployment kubia",
     "why deployment kubia                     show what the rollout is waiting for",
-    "cluster kill apiserver-0                 crash an apiserver: nothing is lost",
+    "cluster kill apiserver-0                 crash an apiserver without losing data",
 ]))]
 pub struct Cli {
     #[command(subcommand)]
@@ -91,89 +92,92 @@ pub struct Cli {
 /// Flags that every command accepts.
 #[derive(Debug, Clone, Args)]
 pub struct Global {
-    /// Kubeconfig file [default: $KUBECONFIG, else .squall/kubeconfig in this folder or one above]
+    /// Kubeconfig file [default: $KUBECONFIG, or the nearest .squall/kubeconfig]
     #[arg(long, global = true, value_name = "FILE")]
     pub kubeconfig: Option<PathBuf>,
-    /// Context of the kubeconfig [default: the current one]
+    /// Kubeconfig context to use [default: the current context]
     #[arg(long, global = true, value_name = "NAME")]
     pub context: Option<String>,
-    /// Namespace [default: the one in the kubeconfig]
+    /// Namespace to use [default: the namespace of the context]
     #[arg(short, long, global = true)]
     pub namespace: Option<String>,
     /// Send requests only to this apiserver
     #[arg(short, long, global = true, value_name = "URL")]
     pub server: Option<String>,
-    /// Time limit of each request, like 5s
+    /// Timeout for each request, like 5s
     #[arg(long, global = true, value_name = "DURATION", value_parser = squall_api::duration::parse)]
     pub request_timeout: Option<Duration>,
-    /// Log requests to standard error: 6 one line each, 8 with truncated bodies, 9 with full bodies
+    /// Log requests to stderr: 6 for one line each, 8 with truncated bodies, 9 with full bodies
     #[arg(short, long = "v", global = true, value_name = "LEVEL", default_value_t = 0, hide_default_value = true)]
     pub verbosity: u8,
 }
 
 #[derive(Debug, Subcommand)]
 pub enum Command {
-    /// Run a rollout under load, kill both leaders in the middle, check every revision
+    /// Run a rollout under load, kill both leaders midway, and check every revision
     #[command(after_help = examples_below(
-        "Starts its own cluster, rolls the chapter's Deployment from v1 to v2 under HTTP load, kills the leading \
-         apiserver and the leading controller-manager in the middle, starts them again and checks the result. Exit \
-         code 0 if every check passes.",
+        "Starts a temporary cluster and updates an example Deployment from v1 to v2 under HTTP load. During the \
+         rollout, the apiserver leader and the controller-manager leader are killed and restarted. Exits with 0 if \
+         every check passes.",
         &["demo", "demo -o json > result.json"],
     ))]
     Demo(LabArgs),
-    /// Test manifests: what would users have seen in a rollout, a drain, a failover?
+    /// Test what users would see when your manifests are rolled out or disrupted
     #[command(after_help = examples_below(
-        "Finds the manifests, deploys them to test clusters, sends requests to their Services, and runs the checks. Then it \
-         verifies the fixes that it proposes. Exit code 0: no error; 1: errors; 2: wrong usage; 4: no verdict, because no \
-         workload was tested or this machine could not run the test.",
+        "Deploys the manifests to temporary clusters and sends requests to their Services during rollouts, node \
+         drains and failovers. Each proposed fix is verified by running the check again.\n\n\
+         Exit codes: 0 if no errors were found, 1 if errors were found, 2 for invalid usage, 4 if there is no verdict \
+         (no workload was tested, or this machine could not run the test).",
         &[
-            "test .                                   everything in this repository",
-"test --init                              write a project file",
+            "test .                                   test every manifest in this repository",
+            "test --init                              write a project file",
             "test web.yaml --only rollout,drain",
             "test ./chart --set image.tag=v2 --report out.html",
-            "test ./k8s --explain drain               what that check does",
+            "test ./k8s --explain drain               describe the drain check",
         ],
     ))]
     Test(Box<TestArgs>),
-    /// Try each write of a controller as a crash point, and each view as stale
+    /// Test a controller by crashing it at each write and delaying its watches
     #[command(after_help = examples_below(
-        "The controller is any program that reads KUBECONFIG. It runs without faults first, and then once for each plan, on \
-         clusters of its own. Exit code 0: no rule is broken; 1: one is; 2: wrong usage; 4: no fault struck.",
+        "The controller can be any program that reads KUBECONFIG. It first runs without faults, and then once for \
+         each fault plan (a fault and the request at which to inject it). All runs use temporary clusters.\n\n\
+         Exit codes: 0 if no rule was violated, 1 if a rule was violated, 2 for invalid usage, 4 if no fault was \
+         triggered.",
         &[
             "explore ./my-operator",
             "explore ./my-operator -f crd.yaml -f box.yaml --then 'scale box one --replicas=5'",
             "explore --time 5m --junit explore.xml -- bin/manager --metrics-bind-address=0",
-            "explore ./my-operator --new              write a file to grow from",
+            "explore ./my-operator --new              generate an explore.yaml to start from",
         ],
     ))]
     Explore(Box<ExploreArgs>),
-    /// Take the place of envtest's programs in a controller's test suite
+    /// Install replacements for the envtest binaries of a controller test suite
     #[command(after_help = examples_below(
-        "Fills a folder with \"etcd\", \"kube-apiserver\" and \"kubectl\", and prints the line that has the suite find them. \
-         As with envtest, nothing but the API runs; SQUALL_ENVTEST=gc adds garbage collection and the end of namespaces, \
-         SQUALL_ENVTEST=all a whole cluster.",
+        "Installs \"etcd\", \"kube-apiserver\" and \"kubectl\" into a directory, and prints the shell command that \
+         sets KUBEBUILDER_ASSETS. As with envtest, only the API runs by default. Set SQUALL_ENVTEST=gc to add garbage \
+         collection and namespace deletion, or SQUALL_ENVTEST=all to run a full cluster.",
         &["envtest bin/assets", "envtest /tmp/assets > env.sh && . ./env.sh && go test ./..."],
     ))]
     Envtest(EnvtestArgs),
-    /// Write, read and watch while apiservers are killed and cut off; nothing may be lost
+    /// Check that no write is lost while apiservers are killed and partitioned
     #[command(after_help = examples(&["soak", "soak --writes 1000000 --faults 200 --seed 7"]))]
     Soak(SoakArgs),
-    /// Run scenarios that break a cluster in the middle of a rollout, and give a verdict
+    /// Run scenarios that inject faults during a rollout, and report a verdict
     #[command(subcommand)]
     Chaos(ChaosCommand),
-    /// Inject faults into a running cluster: links, disks, clocks, watches, processes
+    /// Inject network, disk, clock, watch and process faults into a running cluster
     #[command(subcommand)]
     Fault(FaultCommand),
-    /// Show the cluster on a web page: live, to break it, and again, revision by revision
+    /// Open a web UI to watch the cluster, inject faults and replay its history
     Ui(UiArgs),
-    /// Show the cluster in the terminal, like top
+    /// Show a live view of the cluster in the terminal
     Watch(WatchArgs),
-    /// Run benchmarks, each on its own cluster
+    /// Run benchmarks on temporary clusters
     Bench(BenchArgs),
-    /// Start, inspect, break and stop a local cluster
+    /// Start, inspect and stop a local cluster and its members
     #[command(subcommand)]
     Cluster(ClusterCommand),
-    /// Save, check and restore snapshots of all stored data
+    /// Save, verify and restore snapshots of the cluster's data
     #[command(subcommand)]
     Snapshot(SnapshotCommand),
     #[command(flatten)]
@@ -185,21 +189,21 @@ pub enum Command {
     Explain(ExplainArgs),
     /// List the resource types
     ApiResources(ApiResourcesArgs),
-    /// Show the versions of this program and of the cluster
+    /// Show the client and server versions
     Version(VersionArgs),
     /// Show the kubeconfig, or set the default namespace
     #[command(subcommand)]
     Config(ConfigCommand),
-    /// Print a completion script
+    /// Generate a shell completion script
     #[command(after_help = format!("Example:\n  source <({} completion bash)", own_name()))]
     Completion {
         /// Shell to generate the script for
         shell: clap_complete::Shell,
     },
-    /// Write the manual pages
+    /// Generate the man pages
     #[command(hide = true)]
     ManPages {
-        /// Folder for the pages
+        /// Directory to write the man pages to
         folder: PathBuf,
     },
 }
@@ -220,23 +224,23 @@ pub enum ReadCommand {
     #[command(after_help = examples(&[
         "describe deployment kubia",
         "describe po -l app=kubia",
-        "describe rc kubia    all whose names begin with kubia",
+        "describe rc kubia    all whose names start with kubia",
     ]))]
     Describe(DescribeArgs),
-    /// Show every change of an object or of a namespace, with its author
+    /// Show every change to an object or namespace, and who made it
     #[command(after_help = examples_below(
-        "The apiservers keep these changes in their journals, the oldest of which go first.",
+        "Changes are read from the apiserver's journal. When the journal is full, the oldest changes are dropped.",
         &[
             "history deployment kubia",
             "history po,rs --since 1042",
             "history -w                    follow the whole namespace",
-            "get po --at 1042              the pods as they were at that revision",
+            "get po --at 1042              show the pods as of that revision",
         ],
     ))]
     History(HistoryArgs),
-    /// Explain what a rollout, pod or node is waiting for, with evidence, and what to do
+    /// Explain what a rollout, pod or node is waiting for, and suggest a fix
     #[command(after_help = examples(&[
-        "why                     everything that is stuck",
+        "why                     explain everything that is stuck",
         "why kubia",
         "why pod kubia-59d857b444-2z5qd -o json",
     ]))]
@@ -244,7 +248,7 @@ pub enum ReadCommand {
     /// Show events, oldest first
     #[command(after_help = examples(&["events", "events --for deployment/kubia -w"]))]
     Events(EventsArgs),
-    /// Show the logs of containers
+    /// Show container logs
     #[command(after_help = examples(&[
         "logs kubia-59d857b444-2z5qd",
         "logs deployment/kubia -f",
@@ -258,13 +262,13 @@ pub enum ReadCommand {
         "wait --for=delete pod/kubia --timeout=60s",
     ]))]
     Wait(WaitArgs),
-    /// Show what apply would change; exit code 1 if there are differences
+    /// Show what apply would change, and exit with 1 if there are differences
     #[command(after_help = examples(&["diff -f examples/chapter/kubia-deployment-v2.yaml"]))]
     Diff(DiffArgs),
-    /// Show how much processor time and memory pods or nodes use
+    /// Show the CPU and memory usage of pods or nodes
     #[command(subcommand)]
     Top(TopCommand),
-    /// Show who you are and what you may do
+    /// Inspect your identity and permissions
     #[command(subcommand)]
     Auth(AuthCommand),
 }
@@ -272,7 +276,7 @@ pub enum ReadCommand {
 /// Commands that change objects.
 #[derive(Debug, Subcommand)]
 pub enum ChangeCommand {
-    /// Create objects, from files or by name
+    /// Create objects from files or from arguments
     #[command(after_help = examples(&[
         "create -f examples/chapter/kubia-deployment-v1.yaml",
         "create namespace lab",
@@ -286,7 +290,7 @@ pub enum ChangeCommand {
         "apply view-last-applied deployment kubia",
     ]))]
     Apply(ApplyArgs),
-    /// Replace objects with those in files
+    /// Replace objects with the definitions in files
     #[command(after_help = examples(&["replace -f kubia.yaml", "replace --force -f kubia.yaml    delete first"]))]
     Replace(ReplaceArgs),
     /// Delete objects
@@ -297,12 +301,12 @@ pub enum ChangeCommand {
     ]))]
     Delete(DeleteArgs),
     /// Edit objects in an editor
-    #[command(after_help = examples_below("The editor is KUBE_EDITOR, else EDITOR, else vi.", &["edit rc kubia-v1"]))]
+    #[command(after_help = examples_below("Uses KUBE_EDITOR, then EDITOR, and falls back to vi.", &["edit rc kubia-v1"]))]
     Edit(EditArgs),
     /// Set the number of replicas
     #[command(after_help = examples(&["scale deployment kubia --replicas=5"]))]
     Scale(ScaleArgs),
-    /// Create an autoscaler for an object with replicas
+    /// Create a HorizontalPodAutoscaler for a workload
     #[command(after_help = examples(&["autoscale deployment kubia --min=2 --max=5 --cpu-percent=80"]))]
     Autoscale(AutoscaleArgs),
     /// Create a service for the pods of an object
@@ -317,7 +321,7 @@ pub enum ChangeCommand {
         "run once --image=busybox --restart=Never -- sh -c 'exit 0'",
     ]))]
     Run(RunArgs),
-    /// Set one property of objects
+    /// Set the images, environment, resources or selector of objects
     #[command(subcommand)]
     Set(SetCommand),
     /// Change objects with a patch
@@ -335,13 +339,13 @@ pub enum ChangeCommand {
     /// Follow, pause, restart and undo rollouts
     #[command(subcommand)]
     Rollout(RolloutCommand),
-    /// Update a replication controller's pods one by one from this client (deprecated)
+    /// Update the pods of a ReplicationController from the client (deprecated)
     #[command(after_help = examples_below(
-        "This command alone drives the update: if it dies, the update stays half done. Run it again to continue, or \
-         with --rollback to undo.",
+        "The update is driven by this command, so it stops halfway if the command is interrupted. Run the command \
+         again to resume the update, or add --rollback to undo it.",
         &[
             "rolling-update kubia-v1 kubia-v2 --image=luksa/kubia:v2",
-            "rolling-update kubia --image=luksa/kubia:v2          keeping the name",
+            "rolling-update kubia --image=luksa/kubia:v2          keep the controller's name",
             "rolling-update kubia-v1 -f kubia-rc-v2.yaml",
             "rolling-update kubia-v1 kubia-v2 --rollback",
         ],
@@ -351,7 +355,7 @@ pub enum ChangeCommand {
     Cordon(CordonArgs),
     /// Mark nodes as schedulable again
     Uncordon(CordonArgs),
-    /// Cordon nodes and evict their pods, as disruption budgets allow
+    /// Cordon nodes and evict their pods, respecting PodDisruptionBudgets
     #[command(after_help = examples(&["drain node-1 --timeout=2m"]))]
     Drain(DrainArgs),
     /// Set and remove taints on nodes
@@ -361,13 +365,13 @@ pub enum ChangeCommand {
 
 #[derive(Debug, Subcommand)]
 pub enum ConfigCommand {
-    /// Show the kubeconfig without its keys
+    /// Show the kubeconfig with credentials redacted
     View,
     /// Show the name of the current context
     CurrentContext,
     /// List all contexts
     GetContexts,
-    /// Set the namespace of a context: --current --namespace=NAME
+    /// Set the namespace of a context, as in --current --namespace=NAME
     SetContext {
         /// Name of the context
         name: Option<String>,

@@ -9,12 +9,12 @@ use super::FileArgs;
 
 #[derive(Debug, Args)]
 pub struct SelectArgs {
-    /// TYPE, TYPE NAME..., or TYPE/NAME...
+    /// Objects to select, as TYPE, TYPE NAME... or TYPE/NAME...
     pub what: Vec<String>,
-    /// Only objects with these labels
+    /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
-    /// Only objects with these fields
+    /// Filter by field selector
     #[arg(long)]
     pub field_selector: Option<String>,
     /// Search all namespaces
@@ -61,14 +61,14 @@ pub struct GetArgs {
     /// Ignore objects that do not exist
     #[arg(long)]
     pub ignore_not_found: bool,
-    /// Show the objects as they were: at a revision, at a time (RFC 3339), or so long ago, like 30s
-    #[arg(long, value_name = "MOMENT", conflicts_with_all = ["watch", "watch_only"])]
+    /// Show the objects as of a revision, a time (RFC 3339), or a duration ago (like 30s)
+    #[arg(long, value_name = "REVISION|TIME", conflicts_with_all = ["watch", "watch_only"])]
     pub at: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct HistoryArgs {
-    /// TYPE, TYPE NAME..., or TYPE/NAME... [default: everything in the namespace]
+    /// Objects to show, as TYPE, TYPE NAME... or TYPE/NAME... [default: everything in the namespace]
     pub what: Vec<String>,
     /// Show all namespaces
     #[arg(short = 'A', long)]
@@ -76,10 +76,10 @@ pub struct HistoryArgs {
     /// Show only changes after this revision
     #[arg(long, value_name = "REVISION", default_value_t = 0, hide_default_value = true)]
     pub since: u64,
-    /// Go on with new changes as they happen
+    /// Keep watching, and show new changes
     #[arg(short, long)]
     pub watch: bool,
-    /// Output format: json, a line for each change
+    /// Output format: json, with one line per change
     #[arg(short, long)]
     pub output: Option<String>,
 }
@@ -93,17 +93,17 @@ pub struct DescribeArgs {
     /// Show the events of each object
     #[arg(long, default_value_t = true, num_args = 0..=1, default_missing_value = "true", require_equals = true, action = clap::ArgAction::Set)]
     pub show_events: bool,
-    /// Show the objects as they were: at a revision, at a time (RFC 3339), or so long ago, like 30s
-    #[arg(long, value_name = "MOMENT")]
+    /// Show the objects as of a revision, a time (RFC 3339), or a duration ago (like 30s)
+    #[arg(long, value_name = "REVISION|TIME")]
     pub at: Option<String>,
 }
 
 #[derive(Debug, Args)]
 pub struct EventsArgs {
-    /// Only events of this object (TYPE/NAME)
+    /// Show only the events of this object
     #[arg(long = "for", value_name = "TYPE/NAME")]
     pub object: Option<String>,
-    /// Only events of these types: Normal, Warning
+    /// Show only events of these types: Normal, Warning
     #[arg(long, value_delimiter = ',')]
     pub types: Vec<String>,
     /// Search all namespaces
@@ -122,7 +122,7 @@ pub struct EventsArgs {
 
 #[derive(Debug, Args)]
 pub struct PodLogsArgs {
-    /// POD, or TYPE/NAME of an object that has pods
+    /// Pod name, or TYPE/NAME of a workload or service
     pub what: Option<String>,
     /// Container [default: the first]
     #[arg(index = 2, value_name = "CONTAINER")]
@@ -130,43 +130,43 @@ pub struct PodLogsArgs {
     /// Container [default: the first]
     #[arg(short, long)]
     pub container: Option<String>,
-    /// Show the logs of all pods with these labels
+    /// Show the logs of all pods that match this label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
     /// Show the logs of all containers
     #[arg(long, num_args = 0..=1, default_missing_value = "true", default_value_t = false, require_equals = true, action = clap::ArgAction::Set)]
     pub all_containers: bool,
-    /// Show the logs of all pods of the object, each line with its pod and container
+    /// Show the logs of all pods of the object, prefixing each line with its pod and container
     #[arg(long, num_args = 0..=1, default_missing_value = "true", default_value_t = false, require_equals = true, action = clap::ArgAction::Set)]
     pub all_pods: bool,
-    /// Go on after a log that cannot be read
+    /// Continue if a log cannot be read
     #[arg(long)]
     pub ignore_errors: bool,
-    /// Most logs that are followed at the same time
+    /// Maximum number of logs to follow concurrently
     #[arg(long, value_name = "COUNT", default_value_t = 64)]
     pub max_log_requests: usize,
-    /// With --follow: how long a container may take to start
+    /// With --follow: how long to wait for a container to start
     #[arg(long, value_name = "DURATION", default_value = "20s", value_parser = squall_api::duration::parse)]
     pub pod_running_timeout: Duration,
-    /// Keep printing as long as the container runs
+    /// Stream the log until the container exits
     #[arg(short, long)]
     pub follow: bool,
-    /// Show the log of the container's previous attempt
+    /// Show the log of the previous instance of the container
     #[arg(short, long)]
     pub previous: bool,
-    /// Start each line with its time
+    /// Prefix each line with a timestamp
     #[arg(long)]
     pub timestamps: bool,
-    /// Start each line with its pod and container
+    /// Prefix each line with its pod and container
     #[arg(long)]
     pub prefix: bool,
     /// Show only this many lines from the end
     #[arg(long, allow_negative_numbers = true)]
     pub tail: Option<i64>,
-    /// Show only lines that are not older than this, like 5m
+    /// Show only lines newer than this duration, like 5m
     #[arg(long, value_parser = squall_api::duration::parse)]
     pub since: Option<Duration>,
-    /// Show only lines that are not older than this time (RFC 3339)
+    /// Show only lines written at or after this time (RFC 3339)
     #[arg(long)]
     pub since_time: Option<String>,
     /// Show at most this many bytes
@@ -180,32 +180,32 @@ pub struct WaitArgs {
     pub select: SelectArgs,
     #[command(flatten)]
     pub files: FileArgs,
-    /// All objects of the type
+    /// Select all objects of the type
     #[arg(long)]
     pub all: bool,
-    /// condition=NAME[=VALUE], jsonpath=PATH[=VALUE], create or delete
-    #[arg(long = "for", value_name = "WHAT")]
+    /// Condition to wait for: condition=NAME[=VALUE], jsonpath=PATH[=VALUE], create or delete
+    #[arg(long = "for", value_name = "CONDITION")]
     pub condition: String,
-    /// Give up after this time; 0: check once; negative: a week
+    /// Give up after this long; 0 checks once, and a negative value waits for a week
     #[arg(long, default_value = "30s", allow_hyphen_values = true)]
     pub timeout: String,
 }
 
 #[derive(Debug, Args)]
 pub struct DiffArgs {
-    /// Files or folders of manifests, - for standard input
+    /// Manifest files or directories, or - for standard input
     #[arg(short, long, required = true, value_name = "FILE")]
     pub filename: Vec<PathBuf>,
-    /// Search folders recursively
+    /// Search directories recursively
     #[arg(short = 'R', long)]
     pub recursive: bool,
 }
 
 #[derive(Debug, Args)]
 pub struct WhyArgs {
-    /// NAME, TYPE NAME, TYPE or TYPE/NAME...; without any, everything that is stuck
+    /// Objects to explain, as NAME, TYPE, TYPE NAME or TYPE/NAME... [default: everything that is stuck]
     pub what: Vec<String>,
-    /// Look for what is stuck in all namespaces
+    /// Search all namespaces
     #[arg(short = 'A', long)]
     pub all_namespaces: bool,
     /// Output format: json
@@ -215,7 +215,7 @@ pub struct WhyArgs {
 
 #[derive(Debug, Args)]
 pub struct ExplainArgs {
-    /// TYPE or TYPE.FIELD.FIELD
+    /// Type or field to describe, as TYPE or TYPE.FIELD.FIELD
     pub what: String,
     /// Show nested fields too
     #[arg(long)]
@@ -227,7 +227,7 @@ pub struct ApiResourcesArgs {
     /// Show only types of this API group
     #[arg(long)]
     pub api_group: Option<String>,
-    /// Show only namespaced types, or (=false) only cluster-scoped ones
+    /// Show only namespaced types, or only cluster-scoped types with --namespaced=false
     #[arg(long, num_args = 0..=1, default_missing_value = "true", require_equals = true)]
     pub namespaced: Option<bool>,
     /// Output format: wide or name
@@ -240,7 +240,7 @@ pub struct ApiResourcesArgs {
 
 #[derive(Debug, Args)]
 pub struct VersionArgs {
-    /// Show only the version of this program
+    /// Show only the client version
     #[arg(long)]
     pub client: bool,
     /// Output format: json or yaml

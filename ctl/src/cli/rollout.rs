@@ -1,4 +1,4 @@
-//! The flags of `squall rollout`, and of its forerunner `squall rolling-update`.
+//! The flags of `squall rollout` and its predecessor, `squall rolling-update`.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -12,18 +12,18 @@ use super::{ChangeArgs, DryRun, FileArgs};
 pub enum RolloutCommand {
     /// Wait for a rollout to finish
     #[command(after_help = examples_below(
-        "In a terminal it shows each ReplicaSet as it changes; in a pipe, a line for each change.",
+        "In a terminal, shows a live view of each ReplicaSet. When piped, prints one line per change.",
         &["rollout status deployment kubia", "rollout status deployment kubia --timeout=2m --undo-on-failure"],
     ))]
     Status(RolloutStatusArgs),
-    /// Show the revisions
+    /// Show the revision history
     #[command(after_help = examples(&[
         "rollout history deployment kubia",
         "rollout history deployment kubia -o wide",
         "rollout history deployment kubia --diff 2..3",
     ]))]
     History(RolloutHistoryArgs),
-    /// Go back to an earlier revision
+    /// Roll back to an earlier revision
     #[command(after_help = examples(&[
         "rollout undo deployment kubia",
         "rollout undo deployment kubia --to-revision=1 --dry-run=client",
@@ -39,11 +39,11 @@ pub enum RolloutCommand {
 
 #[derive(Debug, Args)]
 pub struct RolloutTargets {
-    /// KIND NAME or KIND/NAME, of a deployment, statefulset or daemonset
+    /// Deployment, StatefulSet or DaemonSet, as TYPE NAME or TYPE/NAME
     pub what: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
-    /// Only objects with these labels
+    /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
 }
@@ -52,13 +52,13 @@ pub struct RolloutTargets {
 pub struct RolloutStatusArgs {
     #[command(flatten)]
     pub targets: RolloutTargets,
-    /// Wait for the rollout to finish; false: show its status once
+    /// Wait for the rollout to finish; use --watch=false to print the status once
     #[arg(short, long, default_value_t = true, num_args = 0..=1, default_missing_value = "true", require_equals = true, action = clap::ArgAction::Set)]
     pub watch: bool,
-    /// Follow only this revision: fail if another one is rolled out
+    /// Follow only this revision, and fail if another revision is rolled out
     #[arg(long, default_value_t = 0)]
     pub revision: i64,
-    /// Give up after this time; 0: never
+    /// Give up after this long; 0 waits forever
     #[arg(long, value_parser = squall_api::duration::parse)]
     pub timeout: Option<Duration>,
     /// Roll back to the previous revision if the rollout fails or times out
@@ -88,10 +88,10 @@ pub struct RolloutHistoryArgs {
 pub struct RolloutUndoArgs {
     #[command(flatten)]
     pub targets: RolloutTargets,
-    /// Revision to go back to; 0: the previous one
+    /// Revision to roll back to; 0 means the previous revision
     #[arg(long, default_value_t = 0, allow_negative_numbers = true)]
     pub to_revision: i64,
-    /// Dry run: check the change without making it; client shows what would change
+    /// Validate the change without applying it; "client" shows what would change
     #[arg(long, value_enum, default_value_t = DryRun::None, num_args = 0..=1, default_missing_value = "client", require_equals = true)]
     pub dry_run: DryRun,
 }
@@ -106,22 +106,22 @@ pub struct RolloutChangeArgs {
 
 #[derive(Debug, Args)]
 pub struct RollingUpdateArgs {
-    /// The controller to update, and the name of the new one
+    /// Name of the ReplicationController to update, and optionally of its replacement
     #[arg(value_name = "OLD_CONTROLLER_NAME [NEW_CONTROLLER_NAME]")]
     pub names: Vec<String>,
-    /// The image of the new controller's pods
+    /// Image to update to
     #[arg(long, default_value = "", hide_default_value = true)]
     pub image: String,
-    /// Which container gets the image; required if a pod has several
+    /// Container to update; required if the pods have several containers
     #[arg(long, default_value = "", hide_default_value = true)]
     pub container: String,
-    /// When to pull the image; required if it is the one that the pods have
+    /// Image pull policy; required if --image is unchanged
     #[arg(long, default_value = "", hide_default_value = true)]
     pub image_pull_policy: String,
     /// Label that distinguishes the old pods from the new ones
     #[arg(long, default_value = "deployment")]
     pub deployment_label_key: String,
-    /// A file with the new controller, - for standard input
+    /// File that defines the new controller, or - for standard input
     #[arg(short, long, value_name = "FILE")]
     pub filename: Vec<PathBuf>,
     /// Roll back an unfinished update
@@ -130,10 +130,10 @@ pub struct RollingUpdateArgs {
     /// Only print the old and the new controller
     #[arg(long, num_args = 0..=1, default_missing_value = "true", default_value_t = false, require_equals = true, action = clap::ArgAction::Set)]
     pub dry_run: bool,
-    /// Time between two steps
+    /// Time to wait between scaling steps
     #[arg(long, default_value = "1m0s", value_parser = signed, allow_hyphen_values = true)]
     pub update_period: Duration,
-    /// Time between two checks of a controller
+    /// Time to wait between polls of the controller's status
     #[arg(long, default_value = "3s", value_parser = signed, allow_hyphen_values = true)]
     pub poll_interval: Duration,
     /// Ignored, as in kubectl: an update without progress always times out after 5m

@@ -16,14 +16,14 @@ pub enum SetCommand {
     /// Set the pod selector of services
     #[command(after_help = examples(&["set selector svc kubia app=kubia-v2"]))]
     Selector(SetArgs),
-    /// Set, remove and list the variables of containers
+    /// Set, remove or list the environment variables of containers
     #[command(after_help = examples(&[
         "set env deployment/kubia COLOR=blue SIZE-",
         "set env deployment/kubia --from=configmap/settings",
         "set env deployment/kubia --list",
     ]))]
     Env(SetEnvArgs),
-    /// Set what containers request and may use
+    /// Set the resource requests and limits of containers
     #[command(after_help = examples(&[
         "set resources deployment kubia --requests=cpu=100m --limits=cpu=200m,memory=64Mi",
     ]))]
@@ -34,19 +34,19 @@ pub enum SetCommand {
 pub struct SetEnvArgs {
     #[command(flatten)]
     pub set: SetArgs,
-    /// Show the variables
+    /// List the environment variables
     #[arg(long)]
     pub list: bool,
     /// Name of the container; * for all
     #[arg(short, long, default_value = "*")]
     pub containers: String,
-    /// A config map or a secret whose keys become variables: configmap/NAME
+    /// Import variables from a config map or secret, like configmap/NAME
     #[arg(long)]
     pub from: Option<String>,
-    /// Only these keys of --from
+    /// Import only these keys with --from
     #[arg(long, value_delimiter = ',')]
     pub keys: Vec<String>,
-    /// Text before the names of variables of --from
+    /// Prefix for the names of variables imported with --from
     #[arg(long, default_value = "")]
     pub prefix: String,
     /// Overwrite existing values
@@ -61,10 +61,10 @@ pub struct SetResourcesArgs {
     /// Name of the container; * for all
     #[arg(short, long, default_value = "*")]
     pub containers: String,
-    /// Most that a container may use, as RESOURCE=AMOUNT,...
+    /// Resource limits, as RESOURCE=AMOUNT,...
     #[arg(long, default_value = "")]
     pub limits: String,
-    /// Amounts that are reserved for a container, as RESOURCE=AMOUNT,...
+    /// Resource requests, as RESOURCE=AMOUNT,...
     #[arg(long, default_value = "")]
     pub requests: String,
 }
@@ -73,12 +73,12 @@ pub struct SetResourcesArgs {
 pub struct SetArgs {
     /// TYPE NAME KEY=VALUE..., or TYPE/NAME KEY=VALUE...
     pub words: Vec<String>,
-    /// Only objects with these labels
+    /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
     #[command(flatten)]
     pub files: FileArgs,
-    /// All objects of the type
+    /// Select all objects of the type
     #[arg(long)]
     pub all: bool,
     #[command(flatten)]

@@ -1,4 +1,4 @@
-//! The flags of `test`.
+//! The flags of `squall test`.
 
 use std::path::PathBuf;
 
@@ -10,38 +10,43 @@ const INPUT: &str = "Rendering";
 const OUTPUT: &str = "Results";
 const PROGRAMS: &str = "Real programs";
 
-/// Flags of a test of manifests.
+/// The flags of a manifest test.
 #[derive(Debug, Args)]
 pub struct TestArgs {
-    /// Files, or directories with manifests, charts and kustomizations; - for standard input [default: the targets of squall.yaml]
+    /// Manifests, Helm charts or kustomizations to test [default: the targets in squall.yaml]
+    ///
+    /// Directories are searched for all three. Use - to read from standard input.
     #[arg(value_name = "PATH")]
     pub paths: Vec<PathBuf>,
-    /// Files and directories, as for "apply"
+    /// Files or directories to test, in the same form as for "apply"
     #[arg(short, long, value_name = "PATH", value_delimiter = ',')]
     pub filename: Vec<PathBuf>,
-    /// Leave out the paths that match this pattern, as in .gitignore
+    /// Exclude paths that match this pattern, in .gitignore syntax
     #[arg(long, value_name = "PATTERN")]
     pub exclude: Vec<String>,
     /// Run only these checks, like rollout,drain
     #[arg(long, value_name = "CHECK", value_delimiter = ',')]
     pub only: Vec<Check>,
-    /// Do not run these checks
+    /// Skip these checks
     #[arg(long, value_name = "CHECK", value_delimiter = ',')]
     pub skip: Vec<Check>,
-    /// Explain a check and print its scenario; without a name, list the checks; "assumptions" lists what is assumed
+    /// Describe a check and print its scenario
+    ///
+    /// Without a name, lists all checks. Pass "assumptions" to list what the test assumes about your workloads and
+    /// cluster.
     #[arg(long, value_name = "CHECK", num_args = 0..=1, default_missing_value = "")]
     pub explain: Option<String>,
-    /// Write the scenario of each check and its files into this directory, and run nothing
+    /// Write each check's scenario and files to this directory, and exit
     #[arg(long, alias = "keep", value_name = "DIR")]
     pub export: Option<PathBuf>,
-    /// Write a project file, squall.yaml, for what is found, and run nothing
+    /// Generate a squall.yaml project file from the manifests found, and exit
     #[arg(long, conflicts_with_all = ["explain", "export"])]
     pub init: bool,
-    /// Number of clusters side by side [default: two for each CPU, at most 8]
+    /// Number of clusters to run in parallel [default: two per CPU, at most 8]
     #[arg(long, value_parser = clap::value_parser!(u8).range(1..=16))]
     pub clusters: Option<u8>,
 
-    /// Namespace of Helm releases, and of objects that name none [default: default]
+    /// Namespace for Helm releases and for objects without a namespace [default: default]
     #[arg(short, long, help_heading = INPUT)]
     pub namespace: Option<String>,
     /// Values file for Helm charts
@@ -53,31 +58,39 @@ pub struct TestArgs {
     /// Release name for Helm charts [default: test]
     #[arg(long, value_name = "NAME", help_heading = INPUT)]
     pub release: Option<String>,
-    /// Kubernetes version of your cluster, like 1.31: charts see it, and fixes use only what it has
+    /// Kubernetes version of your cluster, like 1.31
+    ///
+    /// The version is passed to Helm charts, and fixes use only fields that this version supports.
     #[arg(long, value_name = "VERSION", help_heading = INPUT)]
     pub kube_version: Option<String>,
-    /// API versions that charts see in addition to the built-in ones, like monitoring.coreos.com/v1
+    /// Additional API versions to report to Helm charts, like monitoring.coreos.com/v1
     #[arg(long, value_name = "VERSION", value_delimiter = ',', help_heading = INPUT)]
     pub api_versions: Vec<String>,
-    /// Value of a ${NAME} placeholder; without one, a value is made up
+    /// Set a ${NAME} placeholder in the manifests
+    ///
+    /// Placeholders that are not set get a generated value.
     #[arg(long = "var", value_name = "NAME=VALUE", value_parser = variable, help_heading = INPUT)]
     pub variables: Vec<(String, String)>,
 
-    /// How to run programs that manifests name: auto (in a sandbox), isolated (only in namespaces), plain (with all of your
-    /// rights) or off (simulate them)
-    #[arg(long, value_name = "HOW", value_enum, default_value = "auto", hide_possible_values = true, help_heading = PROGRAMS)]
+    /// How to run the programs that process images refer to
+    ///
+    /// "auto" runs them in a sandbox. "isolated" requires Linux namespaces. "plain" runs them unconfined, with all of
+    /// your privileges. "off" simulates them.
+    #[arg(long, value_name = "MODE", value_enum, default_value = "auto", hide_possible_values = true, help_heading = PROGRAMS)]
     pub process_images: ProcessImages,
-    /// Let those programs use a file or directory outside the project
+    /// Allow process images to access a file or directory outside the project
     #[arg(long, value_name = "PATH", help_heading = PROGRAMS)]
     pub allow_path: Vec<PathBuf>,
 
-    /// What makes the exit code 1
+    /// Which findings cause exit code 1
     #[arg(long, value_enum, default_value_t = FailOn::Errors, help_heading = OUTPUT)]
     pub fail_on: FailOn,
-    /// File with known findings, which do not fail the test. It is written if it does not exist
+    /// Ignore the known findings listed in this file
+    ///
+    /// If the file does not exist, it is created from the current findings.
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub baseline: Option<PathBuf>,
-    /// Format on standard output
+    /// Output format
     #[arg(short, long, value_enum, help_heading = OUTPUT)]
     pub output: Option<TestOutput>,
     /// Write an HTML report with the timeline of each run
@@ -86,18 +99,18 @@ pub struct TestArgs {
     /// Write the result as JUnit XML
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub junit: Option<PathBuf>,
-    /// Write the result as SARIF, which shows findings at their lines
+    /// Write the result as SARIF, for inline annotations in code review
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub sarif: Option<PathBuf>,
     /// Write the result as Markdown
     #[arg(long, value_name = "FILE", help_heading = OUTPUT)]
     pub markdown: Option<PathBuf>,
-    /// Write all objects into one new file, with the verified fixes applied
+    /// Write all objects to a new file, with the verified fixes applied
     #[arg(long, alias = "mended", value_name = "FILE", help_heading = OUTPUT)]
     pub fixed: Option<PathBuf>,
 }
 
-/// What makes the exit code 1.
+/// The findings that cause exit code 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum FailOn {
     /// Errors, advice, and any failed request
@@ -107,11 +120,11 @@ pub enum FailOn {
     /// Only errors with a verified fix
     #[value(alias = "mendable")]
     Fixable,
-    /// Nothing
+    /// Never fail because of findings
     Never,
 }
 
-/// A format of the result.
+/// The output format of the result.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum TestOutput {
     Json,

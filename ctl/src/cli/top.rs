@@ -5,14 +5,14 @@ use squall_lab::help::examples;
 
 #[derive(Debug, Subcommand)]
 pub enum TopCommand {
-    /// Show how much processor time and memory pods use
+    /// Show the CPU and memory usage of pods
     #[command(aliases = ["pods", "po"], after_help = examples(&[
         "top pod",
         "top pod kubia-59d857b444-2z5qd --containers",
         "top pod -A --sort-by=cpu --sum",
     ]))]
     Pod(TopPodArgs),
-    /// Show how much processor time and memory nodes use
+    /// Show the CPU and memory usage of nodes
     #[command(aliases = ["nodes", "no"], after_help = examples(&["top node", "top node node-0"]))]
     Node(TopNodeArgs),
 }
@@ -20,9 +20,9 @@ pub enum TopCommand {
 /// The resources to sort by.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Used {
-    /// Processor time.
+    /// CPU usage
     Cpu,
-    /// Memory.
+    /// Memory usage
     Memory,
 }
 
@@ -31,10 +31,10 @@ pub struct TopPodArgs {
     /// Name of a pod
     #[arg(conflicts_with_all = ["selector", "field_selector"])]
     pub name: Option<String>,
-    /// Only pods with these labels
+    /// Filter pods by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
-    /// Only pods with these fields
+    /// Filter pods by field selector
     #[arg(long)]
     pub field_selector: Option<String>,
     /// Show all namespaces
@@ -43,16 +43,16 @@ pub struct TopPodArgs {
     /// Show each container
     #[arg(long)]
     pub containers: bool,
-    /// Show the sum of all pods
+    /// Show the total usage of all pods
     #[arg(long)]
     pub sum: bool,
-    /// Begin with those that use most
+    /// Sort by usage, highest first
     #[arg(long, value_enum)]
     pub sort_by: Option<Used>,
     /// Omit the column headings
     #[arg(long)]
     pub no_headers: bool,
-    /// Output format: wide, with the node of each pod
+    /// Output format: wide, which adds the node of each pod
     #[arg(short, long)]
     pub output: Option<String>,
 }
@@ -62,10 +62,10 @@ pub struct TopNodeArgs {
     /// Name of a node
     #[arg(conflicts_with = "selector")]
     pub name: Option<String>,
-    /// Only nodes with these labels
+    /// Filter nodes by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
-    /// Begin with those that use most
+    /// Sort by usage, highest first
     #[arg(long, value_enum)]
     pub sort_by: Option<Used>,
     /// Omit the column headings

@@ -7,21 +7,21 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use super::SelectArgs;
 
-/// Whether a change is made or only tried.
+/// Whether a change is applied or only validated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum DryRun {
-    /// Make the change
+    /// Apply the change
     None,
     /// Do not send the change
     Client,
-    /// Let the server check the change, but not store it
+    /// Validate the change on the server without storing it
     Server,
 }
 
 /// Flags of every command that changes objects.
 #[derive(Debug, Args)]
 pub struct ChangeArgs {
-    /// Dry run: check the change without making it
+    /// Validate the change without applying it
     #[arg(long, value_enum, default_value_t = DryRun::None, num_args = 0..=1, default_missing_value = "client", require_equals = true)]
     pub dry_run: DryRun,
     /// Output format: json, yaml, name or jsonpath=TEMPLATE
@@ -35,13 +35,13 @@ pub struct ChangeArgs {
     pub field_manager: Option<String>,
 }
 
-/// Flags that select the objects that files define.
+/// Flags that select objects by their manifest files.
 #[derive(Debug, Args)]
 pub struct FileArgs {
-    /// Objects defined in these files
+    /// Select the objects defined in these files
     #[arg(short, long, value_name = "FILE")]
     pub filename: Vec<PathBuf>,
-    /// Search folders recursively
+    /// Search directories recursively
     #[arg(short = 'R', long)]
     pub recursive: bool,
 }
@@ -49,10 +49,10 @@ pub struct FileArgs {
 /// Flags that select manifests.
 #[derive(Debug, Args)]
 pub struct ManifestArgs {
-    /// Files or folders of manifests, URLs on this machine, - for standard input
+    /// Manifest files, directories or local URLs, or - for standard input
     #[arg(short, long, value_name = "FILE")]
     pub filename: Vec<PathBuf>,
-    /// Search folders recursively
+    /// Search directories recursively
     #[arg(short = 'R', long)]
     pub recursive: bool,
     /// How to treat unknown fields
@@ -69,10 +69,10 @@ pub struct ApplyArgs {
     pub manifests: ManifestArgs,
     #[command(flatten)]
     pub change: ChangeArgs,
-    /// Merge on the server, by field ownership
+    /// Use server-side apply
     #[arg(long)]
     pub server_side: bool,
-    /// With --server-side: take over fields that others own
+    /// With --server-side: take ownership of fields that other managers own
     #[arg(long)]
     pub force_conflicts: bool,
 }
@@ -126,10 +126,10 @@ pub struct DeleteArgs {
     /// Seconds that a pod has to terminate
     #[arg(long, allow_negative_numbers = true)]
     pub grace_period: Option<i64>,
-    /// Delete at once, without waiting for the kubelet (implies --grace-period=0)
+    /// Delete immediately, without waiting for the kubelet (implies --grace-period=0)
     #[arg(long)]
     pub force: bool,
-    /// The same as --grace-period=1
+    /// Shorthand for --grace-period=1
     #[arg(long)]
     pub now: bool,
     /// Ignore objects that do not exist
@@ -138,13 +138,13 @@ pub struct DeleteArgs {
     /// Wait until the objects are gone
     #[arg(long, default_value_t = true, num_args = 0..=1, default_missing_value = "true", require_equals = true, action = clap::ArgAction::Set)]
     pub wait: bool,
-    /// Give up waiting after this time; 0: never
+    /// Stop waiting after this long; 0 waits forever
     #[arg(long, value_parser = squall_api::duration::parse)]
     pub timeout: Option<Duration>,
-    /// All objects of the type
+    /// Select all objects of the type
     #[arg(long)]
     pub all: bool,
-    /// Dry run: check the change without making it
+    /// Validate the change without applying it
     #[arg(long, value_enum, default_value_t = DryRun::None, num_args = 0..=1, default_missing_value = "client", require_equals = true)]
     pub dry_run: DryRun,
     /// Output format: name
@@ -158,7 +158,7 @@ pub struct ScaleArgs {
     pub select: SelectArgs,
     #[command(flatten)]
     pub files: FileArgs,
-    /// All objects of the type
+    /// Select all objects of the type
     #[arg(long)]
     pub all: bool,
     /// Number of replicas
@@ -187,28 +187,28 @@ pub struct RunArgs {
     /// Port that the container listens on
     #[arg(long)]
     pub port: Option<u16>,
-    /// Variable as KEY=VALUE; may be repeated
+    /// Environment variable as KEY=VALUE; may be repeated
     #[arg(long)]
     pub env: Vec<String>,
-    /// Labels as KEY=VALUE,...; run=NAME without them
+    /// Labels as KEY=VALUE,...; defaults to run=NAME
     #[arg(short, long, default_value = "")]
     pub labels: String,
     /// Annotation as KEY=VALUE; may be repeated
     #[arg(long, value_name = "KEY=VALUE")]
     pub annotations: Vec<String>,
-    /// When the image is pulled: Always, IfNotPresent or Never
+    /// Image pull policy: Always, IfNotPresent or Never
     #[arg(long, value_name = "POLICY")]
     pub image_pull_policy: Option<String>,
-    /// Fields of the pod as JSON, which count before all others
+    /// JSON that overrides fields of the generated pod
     #[arg(long, value_name = "JSON")]
     pub overrides: Option<String>,
-    /// Create a service for the port too
+    /// Also create a service for the port
     #[arg(long, requires = "port")]
     pub expose: bool,
-    /// When containers that have ended start again: Always, OnFailure or Never
+    /// Restart policy: Always, OnFailure or Never
     #[arg(long, value_name = "POLICY", default_value = "Always")]
     pub restart: String,
-    /// The words after -- are the command, and not its arguments
+    /// Use the arguments after -- as the container's command instead of its args
     #[arg(long)]
     pub command: bool,
     /// Arguments of the container
@@ -224,37 +224,37 @@ pub struct ExposeArgs {
     pub what: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
-    /// Port of the service; without it, the ports of the containers
+    /// Port of the service [default: the container ports]
     #[arg(long)]
     pub port: Option<i32>,
-    /// Number or name of the port of the pods, if it is another one
+    /// Number or name of the pod port to send traffic to [default: the service port]
     #[arg(long)]
     pub target_port: Option<String>,
     /// Protocol of the port
     #[arg(long, default_value = "TCP")]
     pub protocol: String,
-    /// Labels of the service, as KEY=VALUE,...; those of the object without them
+    /// Labels of the service, as KEY=VALUE,...; defaults to the object's labels
     #[arg(short, long, default_value = "")]
     pub labels: String,
-    /// Labels of the pods, if they are not those that the object selects
+    /// Label selector for the pods; defaults to the object's selector
     #[arg(long, default_value = "")]
     pub selector: String,
-    /// Name of the service, if it is not that of the object
+    /// Name of the service [default: the object's name]
     #[arg(long)]
     pub name: Option<String>,
     /// Type of the service: ClusterIP, NodePort, LoadBalancer or ExternalName
     #[arg(long = "type", value_name = "TYPE")]
     pub form: Option<String>,
-    /// Address of the service; None for a service without one
+    /// Cluster IP of the service, or None for a headless service
     #[arg(long, value_name = "ADDRESS")]
     pub cluster_ip: Option<String>,
-    /// Further address at which the service is reachable
+    /// Additional external IP at which the service is reachable
     #[arg(long, value_name = "ADDRESS")]
     pub external_ip: Option<String>,
     /// Address of the load balancer
     #[arg(long, value_name = "ADDRESS")]
     pub load_balancer_ip: Option<String>,
-    /// Whether clients keep their pod: None or ClientIP
+    /// Session affinity: None or ClientIP
     #[arg(long, value_name = "AFFINITY")]
     pub session_affinity: Option<String>,
     #[command(flatten)]
@@ -267,22 +267,22 @@ pub struct AutoscaleArgs {
     pub what: Vec<String>,
     #[command(flatten)]
     pub files: FileArgs,
-    /// Lowest number of replicas
+    /// Minimum number of replicas
     #[arg(long)]
     pub min: Option<i32>,
-    /// Highest number of replicas
+    /// Maximum number of replicas
     #[arg(long, allow_negative_numbers = true)]
     pub max: i32,
-    /// Wanted use of processors by each pod: 70% of what it requests, or an amount like 500m
+    /// Target CPU usage per pod, as a percentage of its request (70%) or a quantity (500m)
     #[arg(long, value_name = "TARGET")]
     pub cpu: Option<String>,
-    /// Wanted use of memory by each pod: 60% of what it requests, or an amount like 200Mi
+    /// Target memory usage per pod, as a percentage of its request (60%) or a quantity (200Mi)
     #[arg(long, value_name = "TARGET")]
     pub memory: Option<String>,
-    /// The older form of --cpu: 70 is 70%
+    /// Target CPU usage as a percentage; the older form of --cpu
     #[arg(long, value_name = "PERCENT", conflicts_with = "cpu")]
     pub cpu_percent: Option<i32>,
-    /// Name of the autoscaler, if it is not that of the object
+    /// Name of the autoscaler [default: the object's name]
     #[arg(long)]
     pub name: Option<String>,
     #[command(flatten)]
@@ -293,10 +293,10 @@ pub struct AutoscaleArgs {
 pub struct MarkArgs {
     /// TYPE NAME KEY=VALUE... KEY-..., or TYPE/NAME KEY=VALUE...
     pub words: Vec<String>,
-    /// Only objects with these labels
+    /// Filter by label selector
     #[arg(short = 'l', long)]
     pub selector: Option<String>,
-    /// Only objects with these fields
+    /// Filter by field selector
     #[arg(long)]
     pub field_selector: Option<String>,
     /// Search all namespaces
@@ -304,7 +304,7 @@ pub struct MarkArgs {
     pub all_namespaces: bool,
     #[command(flatten)]
     pub files: FileArgs,
-    /// All objects of the type
+    /// Select all objects of the type
     #[arg(long)]
     pub all: bool,
     /// Overwrite existing values
@@ -329,10 +329,10 @@ pub struct PatchArgs {
     /// The patch, as JSON or YAML
     #[arg(short, long, required_unless_present = "patch_file")]
     pub patch: Option<String>,
-    /// A file with the patch
+    /// Read the patch from this file
     #[arg(long, value_name = "FILE", conflicts_with = "patch")]
     pub patch_file: Option<PathBuf>,
-    /// The kind of patch
+    /// Patch type
     #[arg(long = "type", value_enum, default_value_t = PatchForm::Strategic)]
     pub form: PatchForm,
     /// Subresource to patch
@@ -354,7 +354,7 @@ pub enum PatchForm {
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 pub enum Part {
-    /// Status that controllers and kubelets report
+    /// The status that controllers and kubelets report
     Status,
     /// Number of replicas
     Scale,

@@ -12,7 +12,7 @@ const GAP: usize = 3;
 
 /// Lists the resource types, sorted by group and name.
 pub async fn run(global: &Global, args: &ApiResourcesArgs) -> Result<(), Failure> {
-    // Without a cluster, there are still the kinds that every cluster has.
+    // Without a cluster, list only the built-in kinds.
     let custom = match Context::find(global).await {
         Ok(context) => Kinds::of(&context.client.kinds("").await?),
         Err(_) => Kinds::default(),

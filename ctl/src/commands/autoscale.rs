@@ -1,4 +1,4 @@
-//! `squall autoscale`: makes an autoscaler for an object with replicas.
+//! `squall autoscale`: creates a HorizontalPodAutoscaler for a workload.
 
 use serde_json::{Value, json};
 use squall_api::Kind;
@@ -22,7 +22,7 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
     }
     let metrics = metrics(&args)?;
     let kind = Kind::find("autoscaling", "horizontalpodautoscalers")
-        .ok_or_else(|| Failure::error("there are no autoscalers here"))?;
+        .ok_or_else(|| Failure::error("the resource type horizontalpodautoscalers is not available"))?;
     let mut failures = Vec::new();
     let wanted = Wanted { what: &args.what, files: Some(&args.files), ..Wanted::default() };
     let chosen = selection::choose(context, wanted, &mut failures).await?;
@@ -49,10 +49,10 @@ pub async fn run(context: &Context, args: AutoscaleArgs) -> Result<(), Failure> 
     Failure::all(failures)
 }
 
-/// Returns what the autoscaler goes by, if the flags say so.
+/// Returns the autoscaler's metrics, built from the CPU and memory flags.
 fn metrics(args: &AutoscaleArgs) -> Result<Vec<Value>, Failure> {
     let percentage = args.cpu_percent.filter(|percentage| *percentage > 0).map(|percentage| format!("{percentage}%"));
-    // kubectl: a bare number has the usual unit.
+    // As in kubectl, a bare number gets the resource's default unit.
     let asked = [("cpu", "m", args.cpu.clone().or(percentage)), ("memory", "Mi", args.memory.clone())];
     let metrics = asked.into_iter().filter_map(|(name, unit, text)| Some((name, target(name, unit, text?.trim()))));
     metrics

@@ -51,7 +51,7 @@ pub fn run(global: &Global, command: ConfigCommand) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Replaces a file atomically. The file contains keys, so that only its owner may read it.
+/// Replaces a file atomically. The new file is readable only by its owner, because it contains private keys.
 fn replace(path: &Path, text: &str) -> std::io::Result<()> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let mut file = tempfile::NamedTempFile::new_in(folder)?;
@@ -65,7 +65,7 @@ fn current(config: &Value) -> Result<&str, Failure> {
     current.ok_or_else(|| Failure::error("current-context is not set"))
 }
 
-/// Removes keys and certificates from the output.
+/// Redacts keys, certificates and other credentials.
 fn hide(value: &mut Value) {
     match value {
         Value::Object(fields) => {

@@ -63,7 +63,7 @@ pub async fn run(context: &Context, args: DeleteArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-/// Deletes an object. Returns its uid if it still exists for now.
+/// Deletes an object. Returns its UID if the deletion is still in progress.
 async fn delete(
     context: &Context,
     resource: &ResourceRef,
@@ -78,7 +78,7 @@ async fn delete(
     if reply.deleted { Ok(None) } else { Ok(Some(reply.object()?.meta().uid.clone())) }
 }
 
-/// `pod "kubia" deleted from default namespace`: the word says how.
+/// Formats a line like `pod "kubia" deleted from default namespace`, with `done` as the verb.
 pub fn deleted(resource: &ResourceRef, done: &str) -> String {
     let namespace = match resource.namespace.as_str() {
         "" => String::new(),
@@ -105,7 +105,7 @@ fn how(args: &DeleteArgs) -> Result<DeleteRequest, Failure> {
         return Err(Failure::error("--now and --grace-period cannot be specified together"));
     }
     let asked = if args.now { Some(1) } else { args.grace_period.filter(|seconds| *seconds >= 0) };
-    // kubectl: without --force, a pod always gets at least one second to terminate.
+    // As in kubectl, a pod gets at least one second to terminate unless `--force` is set.
     let grace = if args.force { Some(0) } else { asked.map(|seconds| seconds.max(1)) };
     Ok(DeleteRequest {
         propagation_policy: propagation.to_owned(),

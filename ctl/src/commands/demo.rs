@@ -18,7 +18,7 @@ pub const APISERVERS: usize = 3;
 /// Default number of controller-managers in a cluster.
 pub const CONTROLLER_MANAGERS: usize = 2;
 
-/// Runs the demo. Fails with every reason for not passing.
+/// Runs the demo. If it does not pass, the error lists every reason.
 pub async fn run(args: LabArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let folder = tempfile::Builder::new().prefix("squall-demo-").tempdir().map_err(anyhow::Error::from)?;
@@ -46,7 +46,7 @@ pub async fn run(args: LabArgs) -> Result<(), Failure> {
     Failure::all(summary.reasons.into_iter().map(Failure::error).collect())
 }
 
-/// A cluster with the default numbers of apiservers and controller-managers.
+/// Returns cluster options with the default numbers of apiservers and controller-managers.
 pub fn options_of(nodes: usize, timing: TimingProfile) -> squall_cluster::Options {
     let options = squall_cluster::Options {
         apiservers: APISERVERS,
@@ -62,7 +62,7 @@ fn keep_logs(folder: tempfile::TempDir) {
     line_error(&format!("the logs of the cluster are in {}", path.join("cluster/logs").display()));
 }
 
-/// Shows each view until the command ends.
+/// Shows each update of the view. Never returns.
 async fn show(mut views: watch::Receiver<View>) {
     let (start, mut live) = (Instant::now(), Live::new());
     loop {
@@ -75,21 +75,21 @@ async fn show(mut views: watch::Receiver<View>) {
         };
         live.show(&format!("{:5.1} s", start.elapsed().as_secs_f64()), &state, &lines);
         if views.changed().await.is_err() {
-            // The demo has ended: its result ends the command.
+            // The demo has finished. Wait for the caller to handle its result.
             std::future::pending::<()>().await;
         }
     }
 }
 
 fn lines_of(View { phase, stage }: &View) -> Vec<String> {
-    let leader = |leader: &str| if leader.is_empty() { "nobody".to_owned() } else { leader.to_owned() };
+    let leader = |leader: &str| if leader.is_empty() { "none".to_owned() } else { leader.to_owned() };
     let mut lines = vec![phase.as_str().to_owned()];
     let versions = stage.pods.keys().chain(stage.requests.keys()).collect::<std::collections::BTreeSet<_>>();
     for version in versions {
         let pods = stage.pods.get(version).copied().unwrap_or_default();
         let dots = "●".repeat(pods.ready) + &"○".repeat(pods.all - pods.ready);
         let answered = number(stage.requests.get(version).copied().unwrap_or(0));
-        lines.push(format!("{version} {dots:<4} {} of {} ready, {answered} answers", pods.ready, pods.all));
+        lines.push(format!("{version} {dots:<4} {} of {} ready, {answered} responses", pods.ready, pods.all));
     }
     lines.push(format!("Raft: {}; controllers: {}", leader(&stage.raft_leader), leader(&stage.elected)));
     lines.push(format!("{} requests failed", number(stage.failed)));
@@ -109,7 +109,7 @@ fn report(summary: &Summary, nodes: usize) {
     for fault in &summary.faults {
         row(
             "killed",
-            format!("{}, which led {}; {} led after {:.2} s", fault.killed, fault.led, fault.successor, fault.seconds),
+            format!("{}, the leader of {}; {} took over after {:.2} s", fault.killed, fault.led, fault.successor, fault.seconds),
         );
     }
     row("rollout", format!("from v1 to v2 in {:.1} s", summary.rollout_seconds));
@@ -118,7 +118,7 @@ fn report(summary: &Summary, nodes: usize) {
     row(
         "requests",
         format!(
-            "{} answered, {} failed, the slowest took {:.0} ms",
+            "{} served, {} failed, the slowest took {:.0} ms",
             answered.join(" and "),
             number(summary.failed_requests),
             summary.slowest_request_ms
@@ -134,7 +134,7 @@ fn report(summary: &Summary, nodes: usize) {
         row(
             "referee",
             format!(
-                "{} changes in revisions {} to {} judged by {invariants} invariants: {} violations",
+                "{} changes in revisions {} to {} checked against {invariants} invariants: {} violations",
                 number(verdict.changes),
                 revisions.start(),
                 revisions.end(),

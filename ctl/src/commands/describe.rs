@@ -14,9 +14,9 @@ use crate::failure::Failure;
 use crate::output::{escaped, line_error, text};
 use crate::selection::{self, Namespaces, Target, Wanted};
 
-/// The kinds without a type that are shown with their pods.
+/// The schema-defined kinds whose description includes their pods.
 const WITH_PODS: [&str; 3] = ["DaemonSet", "PersistentVolumeClaim", "StatefulSet"];
-/// The namespace of the Leases of nodes.
+/// The namespace of the node Leases.
 const NODE_LEASES: &str = "kube-node-lease";
 
 /// Describes objects, separated by two empty lines.
@@ -133,11 +133,11 @@ fn as_kept(object: Object) -> Option<KeptObject> {
 async fn events_of(context: &Context, object: &Object) -> Result<Vec<Event>, Error> {
     let (meta, kind) = (object.meta(), object.kind());
     let mut fields = format!("involvedObject.name={},involvedObject.kind={}", meta.name, kind.info().kind);
-    // Kubernetes: in the events of its own node, a kubelet writes the node's name instead of its uid.
+    // In Kubernetes, a kubelet's events about its own node carry the node's name instead of its UID.
     if kind != Kind::Node {
         fields.push_str(&format!(",involvedObject.uid={}", meta.uid));
     }
-    // Kubernetes: events of cluster-scoped objects live in `default`.
+    // In Kubernetes, the events of cluster-scoped objects are in the `default` namespace.
     let namespace = if meta.namespace.is_empty() { "default" } else { &meta.namespace };
     Api::new(context.client.clone(), namespace).list("", &fields).await
 }

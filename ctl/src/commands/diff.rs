@@ -13,7 +13,7 @@ use crate::modify::write_options;
 use crate::output::{ManagedFields, json_of, text};
 use crate::selection;
 
-/// As in diff, exit code 1 means a difference, and more than 1 a failure.
+/// The exit code for a failure. As in `diff`, exit code 1 means that there are differences.
 const TROUBLE: u8 = 2;
 
 /// Shows the differences. Exit code 0: no differences; 1: differences; 2: failure.
@@ -65,7 +65,7 @@ fn yaml(object: &Object) -> String {
     manifest::to_yaml(&json_of(object, ManagedFields::Hidden))
 }
 
-/// The differences between two texts, as `diff -u` shows them; empty if there are none.
+/// Returns the differences between two texts in `diff -u` format, or an empty string if there are none.
 pub fn unified(before: &str, after: &str, before_name: &str, after_name: &str) -> String {
     if before == after {
         return String::new();

@@ -71,7 +71,7 @@ struct Session<'a> {
 /// The outcome of saving one text.
 enum Round {
     Done,
-    /// The editor opens again, with these lines before the text.
+    /// Reopen the editor with these error lines above the text.
     Again(Vec<String>),
 }
 
@@ -146,7 +146,7 @@ impl Session<'_> {
                 return Ok(Round::Again(vec!["At least one of apiVersion, kind and name was changed".to_owned()]));
             };
             if original.json == value {
-                // kubectl: reports each object that was not edited.
+                // As in kubectl, report each object that was not edited.
                 self.changes.say(&format!("{} skipped", name_of(&original.resource)));
                 continue;
             }
@@ -170,7 +170,7 @@ async fn write(
     edited: &Value,
 ) -> Result<Object, Error> {
     let kind = original.resource.kind;
-    // Two-way: fields that are not edited keep the changes that others make meanwhile.
+    // A two-way patch preserves concurrent changes to the fields that were not edited.
     let mut patch = patch::three_way(kind, &original.json, edited, &original.json);
     if patch.pointer("/spec/template").is_some() {
         note_in_manifest(kind, &mut patch, Cause::Kept);
@@ -189,7 +189,7 @@ async fn write(
     reply.object()
 }
 
-/// Returns the problems that can be fixed in the editor; fails with all others.
+/// Returns the problems that can be fixed in the editor. Fails for any other error.
 fn explained(error: &Error, resource: &ResourceRef) -> Result<Vec<String>, Failure> {
     let name = format!("{} {:?}", resource.kind.info().plural_group(), resource.name);
     let Error::Api(api) = error else { return Err(error.clone().into()) };
@@ -237,7 +237,7 @@ fn open_editor(file: &Path) -> Result<(), Failure> {
     let named =
         std::env::var("KUBE_EDITOR").or_else(|_| std::env::var("EDITOR")).ok().filter(|editor| !editor.is_empty());
     let editor = named.unwrap_or_else(|| "vi".to_owned());
-    // The variable may contain flags for the editor, so that a shell has to parse it.
+    // The variable may include flags for the editor, so a shell has to parse it.
     let status = Command::new("sh").arg("-c").arg(format!("{editor} \"$1\"")).arg("sh").arg(file).status();
     match status {
         Ok(status) if status.success() => Ok(()),

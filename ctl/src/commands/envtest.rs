@@ -1,4 +1,4 @@
-//! `squall envtest DIR`: a folder for `KUBEBUILDER_ASSETS`.
+//! `squall envtest DIR`: creates a directory for `KUBEBUILDER_ASSETS`.
 
 use std::io::ErrorKind;
 use std::os::unix::fs::symlink;
@@ -9,7 +9,7 @@ use crate::envtest::PROGRAMS;
 use crate::failure::Failure;
 use crate::output::line;
 
-/// Fills the folder, and prints the line that has a suite find it.
+/// Creates the symlinks and prints the `export` line that points a test suite at them.
 pub fn run(args: &EnvtestArgs) -> Result<(), Failure> {
     let at = |path: &Path| {
         let path = path.display().to_string();
@@ -23,7 +23,7 @@ pub fn run(args: &EnvtestArgs) -> Result<(), Failure> {
         match path.symlink_metadata() {
             Ok(found) if !found.is_symlink() => {
                 return Err(Failure::error(format!(
-                    "{} is a program of its own, and stays; choose another folder",
+                    "{} exists and is not a symlink, so it was not replaced; choose another directory",
                     path.display()
                 )));
             }

@@ -90,7 +90,7 @@ async fn watch(
 }
 
 fn wanted(event: &HappenedEvent, args: &EventsArgs) -> bool {
-    args.types.is_empty() || args.types.iter().any(|wanted| wanted.eq_ignore_ascii_case(&event.r#type))
+    args.types.is_empty() || args.types.iter().any(|event_type| event_type.eq_ignore_ascii_case(&event.r#type))
 }
 
 fn headings(args: &EventsArgs) -> Vec<String> {

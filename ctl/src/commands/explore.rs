@@ -1,4 +1,4 @@
-//! `squall explore`: tries each write of a controller as a crash point, and each of its views as stale.
+//! `squall explore`: tests a controller by crashing it at each write and delaying its watches.
 
 use std::path::{Path, PathBuf};
 
@@ -12,14 +12,14 @@ use crate::failure::{Failure, MISUSED};
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, text};
 
-/// So many clusters run side by side for each processor, and so many at most: they mostly wait.
+/// The default number of parallel clusters per CPU, and the upper limit. The clusters are mostly idle.
 const FOR_EACH: usize = 3;
 const MOST: usize = 16;
-/// The file that is explored if nothing is named, and that `--new` writes.
+/// The default config file, which `--new` also writes.
 const FILE: &str = "explore.yaml";
-/// Progress is told after so many plans.
+/// Progress is printed after this many plans.
 const PROGRESS: usize = 25;
-/// The exit code of an exploration that says nothing.
+/// The exit code when no fault was triggered.
 const INCONCLUSIVE: u8 = 4;
 
 /// Runs the command.
@@ -27,7 +27,7 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
     if !args.merge.is_empty() {
         return finish(&args, &merged(&args.merge).map_err(|failure| failure.with_code(MISUSED))?);
     }
-    let subject = subject(global, &args).map_err(|failure| failure.with_code(MISUSED))?;
+    let subject = load_config(global, &args).map_err(|failure| failure.with_code(MISUSED))?;
     if args.new && Path::new(FILE).exists() {
         return Err(Failure::usage("explore", format!("{FILE} exists; --new does not replace it")));
     }
@@ -50,7 +50,7 @@ pub async fn run(global: &Global, args: ExploreArgs) -> Result<(), Failure> {
             return finish(&args, &explore::explore(&subject, &options, tell).await?);
         }
         write(Path::new(FILE), &explore::describe(&subject, &options).await?)?;
-        line(&format!("{} explore {FILE}{}", own_name(), if args.own { " --own" } else { "" }));
+        line(&format!("{} explore {FILE}{}", own_name(), if args.own { " --builtin" } else { "" }));
         Ok(())
     };
     let interrupted = async {
@@ -73,24 +73,24 @@ fn read(path: &Path) -> Result<String, Failure> {
     files::text(path).map_err(|error| Failure::error(format!("reading {}: {error}", path.display())))
 }
 
-/// Returns what the file, the flags and the manifests say.
-fn subject(global: &Global, args: &ExploreArgs) -> Result<Subject, Failure> {
+/// Builds the test configuration from the config file, the flags and the manifests.
+fn load_config(global: &Global, args: &ExploreArgs) -> Result<Subject, Failure> {
     let (file, program) = match args.words.as_slice() {
         [] if args.own => (None, &[][..]),
         [] if Path::new(FILE).exists() => (Some(Path::new(FILE)), &[][..]),
-        [] => return Err(Failure::usage("explore", format!("name the program, or write {FILE}"))),
+        [] => return Err(Failure::usage("explore", format!("specify the controller to run, or create {FILE}"))),
         [file, program @ ..] if is_manifest(Path::new(file)) => (Some(Path::new(file)), program),
         program => (None, program),
     };
     let of_file = |file: &Path| Subject::read(&read(file)?, &file.display().to_string()).map_err(Failure::error);
     let mut subject = file.map(of_file).transpose()?.unwrap_or_default();
     if let Some((first, rest)) = program.split_first() {
-        // It runs in the folder of the file.
+        // The program runs in the config file's directory, so make its path absolute.
         let placed = std::path::absolute(first).ok().filter(|_| file.is_some() && first.contains('/'));
         subject.run = [&[placed.map_or_else(|| first.clone(), |path| path.display().to_string())], rest].concat();
     }
     if args.own != subject.run.is_empty() {
-        return Err(Failure::usage("explore", "name a program (in a file: run), or else --own"));
+        return Err(Failure::usage("explore", "specify either a controller (as an argument, or with `run` in the config file) or --builtin"));
     }
     let folder = file.and_then(Path::parent).filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     subject.folder = std::path::absolute(folder).map_err(Failure::error)?;
@@ -109,7 +109,7 @@ fn subject(global: &Global, args: &ExploreArgs) -> Result<Subject, Failure> {
     Ok(subject)
 }
 
-/// The manifests in a folder, by name.
+/// Returns the manifest files in a directory, sorted by name.
 fn listed(folder: &Path) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
     let mut paths: Vec<PathBuf> = entries.map(|it| it.path()).filter(|it| is_manifest(it) && it.is_file()).collect();
@@ -123,24 +123,24 @@ fn document(path: &Path) -> Result<Document, Failure> {
     Ok(Document { file, objects })
 }
 
-/// The files where projects keep their manifests. What else lies there, such as a template, is none.
+/// Reads the manifests in the conventional project directories. Skips files that do not parse, such as templates.
 fn found() -> Vec<Document> {
     PLACES.iter().flat_map(|place| listed(Path::new(place))).filter_map(|path| document(&path).ok()).collect()
 }
 
-/// The files that the user has named, for steps that are taken in a folder.
+/// Reads the manifests that the user passed with `-f`, with paths that are valid for steps run in `dir`.
 fn named(paths: &[PathBuf], folder: &Path) -> Result<Vec<Document>, Failure> {
     let files = paths.iter().flat_map(|path| if path.is_dir() { listed(path) } else { vec![path.clone()] });
     let placed = |path: PathBuf| if folder == Path::new(".") { Ok(path) } else { std::path::absolute(path) };
     files.map(|path| document(&placed(path).map_err(Failure::error)?)).collect()
 }
 
-/// The words that name the same subject, before and after the place for more flags.
+/// Returns the command line that repeats this exploration, split at the point where more flags can be inserted.
 fn command(global: &Global, args: &ExploreArgs) -> (Vec<String>, Vec<String>) {
     let mut words = vec![own_name().to_owned(), "explore".to_owned()];
     let has_flags = args.words.iter().any(|word| word.starts_with('-'));
     let rest = if has_flags { [&["--".to_owned()], args.words.as_slice()].concat() } else { Vec::new() };
-    words.extend(args.words.iter().filter(|_| !has_flags).cloned().chain(args.own.then(|| "--own".to_owned())));
+    words.extend(args.words.iter().filter(|_| !has_flags).cloned().chain(args.own.then(|| "--builtin".to_owned())));
     let mut add =
         |flag: &str, values: Vec<String>| words.extend(values.into_iter().flat_map(|it| [flag.to_owned(), it]));
     add("-n", global.namespace.iter().cloned().collect());
@@ -149,8 +149,8 @@ fn command(global: &Global, args: &ExploreArgs) -> (Vec<String>, Vec<String>) {
     add("--service-account", args.service_account.iter().cloned().collect());
     add("--without", args.without.iter().map(|part| format!("{part:?}").to_lowercase()).collect());
     add("--ignore", args.ignore.clone());
-    add("--quiet", args.quiet.map(squall_api::duration::format).into_iter().collect());
-    add("--patience", args.patience.map(squall_api::duration::format).into_iter().collect());
+    add("--settle-time", args.quiet.map(squall_api::duration::format).into_iter().collect());
+    add("--idle-timeout", args.patience.map(squall_api::duration::format).into_iter().collect());
     add("--clusters", args.clusters.iter().map(u8::to_string).collect());
     (words, rest)
 }
@@ -163,14 +163,14 @@ fn tell(news: News<'_>) {
             _ if done % PROGRESS == 0 => format!("{done}/{all}"),
             Outcome::Pass | Outcome::Missed => return,
         },
-        News::Shrinking(_) => "looking for fewer steps that fail alike".to_owned(),
+        News::Shrinking(_) => "shrinking: looking for fewer steps that cause the same failure".to_owned(),
     });
 }
 
 fn merged(paths: &[PathBuf]) -> Result<Report, Failure> {
     let mut all = Report::default();
     for path in paths {
-        let wrong = |error| Failure::error(format!("{} is no report of \"explore -o json\": {error}", path.display()));
+        let wrong = |error| Failure::error(format!("{} is not a report from \"explore -o json\": {error}", path.display()));
         let report: Report = serde_json::from_str(&read(path)?).map_err(wrong)?;
         all.program.clone_from(&report.program);
         all.merge(report);

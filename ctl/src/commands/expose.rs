@@ -1,4 +1,4 @@
-//! `squall expose`: makes a service for the pods of an object.
+//! `squall expose`: creates a Service for the pods of an object.
 
 use std::collections::BTreeMap;
 
@@ -75,7 +75,7 @@ fn service(mut object: Object, args: &ExposeArgs) -> Result<Value, Failure> {
     Ok(service)
 }
 
-/// Returns the labels by which an object knows its pods.
+/// Returns the labels that select an object's pods.
 fn selector_of(object: &Object) -> Result<Labels, Failure> {
     let of = |selector: &Option<LabelSelector>| match selector {
         Some(selector) if selector.match_expressions.is_empty() => Some(selector.match_labels.clone()),
@@ -90,7 +90,7 @@ fn selector_of(object: &Object) -> Result<Labels, Failure> {
         other => return Err(Failure::error(format!("cannot expose a {}", other.kind().info().kind))),
     };
     found.filter(|labels| !labels.is_empty()).ok_or_else(|| {
-        Failure::error(format!("{} has no labels by which a service could choose pods: use --selector", named(object)))
+        Failure::error(format!("{} has no labels that a service can select pods by; use --selector", named(object)))
     })
 }
 

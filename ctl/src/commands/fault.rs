@@ -1,4 +1,4 @@
-//! `squall fault`: injects faults into a cluster by hand.
+//! `squall fault`: injects faults into a running cluster.
 
 use std::time::Duration;
 
@@ -27,7 +27,7 @@ pub async fn run(command: FaultCommand) -> Result<(), Failure> {
 }
 
 fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
-    // Members that are restarted by hand outlive this command.
+    // Members restarted by these commands keep running after the command exits.
     Ok(Cluster::open(&cluster_folder(dir)?, Lifetime::Detached)?)
 }
 
@@ -36,7 +36,7 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     let cluster = open(&flags.dir)?;
     let before = by_hand::in_force(&cluster).await;
     let name = flags.name.unwrap_or_else(|| by_hand::unused_name(&cluster, fault, &before));
-    // The client to cut off needs a kubeconfig that leads over the links.
+    // A client can be partitioned only if its kubeconfig routes through the link proxies.
     if cluster.options().links {
         cluster.client_kubeconfig(0)?;
     }
@@ -49,7 +49,7 @@ async fn inject(fault: &Fault, flags: FaultFlags) -> Result<(), Failure> {
     }
     let mut interruption = Interruption::listen()?;
     if flags.lasting.is_none() {
-        line_error("it is in force until you press Ctrl-C");
+        line_error("the fault is active until you press Ctrl-C");
     }
     // An interruption heals the fault early.
     let end = async { drop(tokio::time::timeout(flags.lasting.unwrap_or(Duration::MAX), interruption.wait()).await) };
@@ -66,7 +66,7 @@ async fn list(args: &FaultListArgs) -> Result<(), Failure> {
         return Ok(());
     }
     if found.is_empty() {
-        line("no faults are in force");
+        line("no active faults");
         return Ok(());
     }
     let mut cells = vec![["NAME", "MEMBER", "FAULT", "EFFECT"].map(str::to_owned).to_vec()];
@@ -82,7 +82,7 @@ async fn heal(args: &HealArgs) -> Result<(), Failure> {
         && let Some(name) = &args.name
     {
         return Err(Failure::error(format!(
-            "no fault is named {name:?}; use \"{} fault list\" to list the faults in force",
+            "no fault named {name:?}; use \"{} fault list\" to list the active faults",
             own_name()
         )));
     }

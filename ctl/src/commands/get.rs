@@ -75,7 +75,7 @@ fn show(
     if groups.is_empty() && !by_name && !args.ignore_not_found {
         line_error(&selection::nothing_found(context, targets, Namespaces::of(args.select.all_namespaces)));
     }
-    // Objects named by TYPE/NAME come one by one; those of a kind share a table.
+    // Objects given as TYPE/NAME are fetched separately. Merge adjacent groups of the same kind into one table.
     groups.dedup_by(|next, previous| {
         let same = next.0 == previous.0;
         if same {
@@ -93,7 +93,7 @@ fn show(
     Ok(())
 }
 
-/// The options for a list.
+/// Returns the print options for a list.
 const fn shown(args: &GetArgs) -> Shown {
     Shown { single: false, managed_fields: args.show_managed_fields, no_headers: args.no_headers }
 }
@@ -116,7 +116,7 @@ async fn watch(
     };
     let mut fields = args.select.field_selector.clone().unwrap_or_default();
     if let Some(name) = name {
-        // A missing object is reported at once.
+        // Report a missing object immediately.
         let namespace = selection::namespace_of(target.kind, context, Namespaces::Current);
         selection::get(&context.client, target.kind, &namespace, name).await?;
         fields = format!("metadata.name={name}");

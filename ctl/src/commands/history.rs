@@ -1,4 +1,4 @@
-//! `squall history`: every change of an object or of a namespace, with its author and the fields that it changed.
+//! `squall history`: shows every change to an object or namespace, with its author and the changed fields.
 
 use std::collections::BTreeMap;
 use std::pin::pin;
@@ -45,7 +45,7 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
             }
             Some(Step::Missing(gap)) => {
                 line_error(&format!(
-                    "warning: no apiserver's journal has the revisions {} to {}",
+                    "warning: revisions {} to {} are not in any apiserver's journal",
                     gap.start(),
                     gap.end()
                 ));
@@ -59,9 +59,9 @@ pub async fn run(context: &Context, args: HistoryArgs) -> Result<(), Failure> {
     }
 }
 
-/// The objects whose history is wanted.
+/// Selects the objects whose history is shown.
 struct Wanted {
-    /// The beginnings of their keys; without any, every object of the namespace.
+    /// The key prefixes to match. If empty, every object in the namespace matches.
     keys: Vec<String>,
     /// Empty for all namespaces.
     namespace: String,
@@ -78,7 +78,7 @@ impl Wanted {
                 }
                 let namespace = if target.kind.info().is_namespaced() { namespace.as_str() } else { "" };
                 let kind = target.kind.stored();
-                // The end of a name, where whole keys are compared.
+                // The NUL terminator turns the prefix match into an exact match.
                 keys.extend(target.names.iter().map(|name| format!("{}\0", kind.key(namespace, name))));
                 if target.names.is_empty() {
                     keys.push(kind.collection(namespace));
@@ -98,12 +98,12 @@ impl Wanted {
             }
             false => self.keys.iter().any(|key| whole.starts_with(key)),
         };
-        // Notes of the apiservers begin with @.
+        // The apiservers' internal keys start with `@`.
         is_wanted && !collection.starts_with('@')
     }
 }
 
-/// The kinds of keys, by their collections. A kind may be defined while its history is read, and be gone since.
+/// A cache of the kind of each key collection. A CRD may be created or deleted while the history is being read.
 #[derive(Default)]
 struct Kinds(BTreeMap<String, Option<Kind>>);
 

@@ -49,7 +49,7 @@ pub async fn run(context: &Context, mark: Mark, args: MarkArgs) -> Result<(), Fa
     let is_wish = |word: &&String| word.contains('=') || word.ends_with('-');
     let at = args.words.iter().position(|word| is_wish(&word)).unwrap_or(args.words.len());
     let (what, words) = args.words.split_at(at);
-    let wishes = wishes(words, mark)?;
+    let wishes = parse_updates(words, mark)?;
     if !args.list && wishes == Wishes::default() {
         return Err(Failure::error(format!("at least one {} update is required", mark.word())));
     }
@@ -114,7 +114,7 @@ fn list(mark: Mark, mut object: Object) {
     mark.of(&mut object).iter().for_each(|(key, value)| line(&format!("{key}={value}")));
 }
 
-fn wishes(words: &[String], mark: Mark) -> Result<Wishes, Failure> {
+fn parse_updates(words: &[String], mark: Mark) -> Result<Wishes, Failure> {
     let mut wishes = Wishes::default();
     for word in words {
         match (word.split_once('='), word.strip_suffix('-')) {
@@ -148,7 +148,7 @@ fn change(
 ) -> Result<(), Failure> {
     missing.clear();
     let other = |(key, value): (&String, &String)| {
-        // kubectl: the change cause may always be overwritten.
+        // As in kubectl, the change cause can always be overwritten.
         let replaceable = mark == Mark::Annotation && key == CHANGE_CAUSE;
         let old = marks.get(key).filter(|old| *old != value && !replaceable);
         old.map(|old| (key.clone(), old.clone()))
@@ -186,23 +186,23 @@ mod tests {
 
     #[test]
     fn words_are_read_as_wishes() {
-        let read = wishes(&words("a=b c- d="), Mark::Label).unwrap();
+        let read = parse_updates(&words("a=b c- d="), Mark::Label).unwrap();
         assert_eq!((read.set.len(), read.remove), (2, vec!["c".to_owned()]));
         for bad in ["=b", "-", "a=b a-"] {
-            assert!(wishes(&words(bad), Mark::Label).is_err(), "{bad}");
+            assert!(parse_updates(&words(bad), Mark::Label).is_err(), "{bad}");
         }
     }
 
     #[test]
     fn what_has_another_value_is_only_replaced_when_asked() {
         let mut marks = BTreeMap::from([("a".to_owned(), "1".to_owned())]);
-        let (same, other) = (wishes(&words("a=1"), Mark::Label).unwrap(), wishes(&words("a=2"), Mark::Label).unwrap());
+        let (same, other) = (parse_updates(&words("a=1"), Mark::Label).unwrap(), parse_updates(&words("a=2"), Mark::Label).unwrap());
         let mut missing = Vec::new();
         assert!(change(&mut marks, &same, Existing::Kept, Mark::Label, &mut missing).is_ok());
         assert!(change(&mut marks, &other, Existing::Kept, Mark::Label, &mut missing).is_err());
         assert!(change(&mut marks, &other, Existing::Replaced, Mark::Label, &mut missing).is_ok());
         assert_eq!(marks["a"], "2");
-        change(&mut marks, &wishes(&words("a- b-"), Mark::Label).unwrap(), Existing::Kept, Mark::Label, &mut missing)
+        change(&mut marks, &parse_updates(&words("a- b-"), Mark::Label).unwrap(), Existing::Kept, Mark::Label, &mut missing)
             .unwrap();
         assert_eq!((marks.len(), missing), (0, vec!["b".to_owned()]));
     }

@@ -1,4 +1,4 @@
-//! The commands, one file each.
+//! The command implementations, one module each.
 
 mod api_resources;
 mod apply;
@@ -95,7 +95,7 @@ async fn read(context: &Context, command: ReadCommand) -> Result<(), Failure> {
 }
 
 async fn change(global: &Global, command: ChangeCommand) -> Result<(), Failure> {
-    // Errors that need no cluster are reported first.
+    // Report argument errors before connecting to a cluster.
     if let ChangeCommand::RollingUpdate(args) = &command {
         rolling_update::check(args)?;
     }
@@ -130,7 +130,7 @@ fn completion(shell: clap_complete::Shell) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Writes a manual page for this program and one for each of its commands.
+/// Writes a man page for the binary and for each of its commands.
 fn man_pages(folder: &Path) -> Result<(), Failure> {
     std::fs::create_dir_all(folder)
         .and_then(|()| clap_mangen::generate_to(cli::command(), folder))

@@ -75,12 +75,13 @@ async fn patch_one(
     changes.report(&after, if same { "patched (no change)" } else { "patched" })
 }
 
-/// Returns the patch that records a change of the pod template, if there was one.
+/// Returns a patch that records a change to the pod template, if there was one.
 pub fn noted(before: &Object, after: &Object) -> Option<Value> {
     note(before, after, Cause::Kept)
 }
 
-/// Returns a second patch that records the first one: only the server knows the result of a patch.
+/// Returns a second patch that records the first in annotations. It is separate because only the server knows the
+/// result of a patch.
 fn note(before: &Object, after: &Object, cause: Cause) -> Option<Value> {
     let template = |object: &Object| match object {
         Object::Deployment(deployment) => serde_json::to_value(&deployment.spec.template).ok(),

@@ -1,4 +1,4 @@
-//! Records the cause of a revision: with `--record`, and automatically without it.
+//! Records the cause of a revision in annotations, both automatically and for `--record`.
 
 use clap::{ArgAction, CommandFactory};
 use jiff::Timestamp;
@@ -10,32 +10,32 @@ use crate::cli::Cli;
 use crate::modify::has_revisions;
 use crate::output::line_error;
 
-/// Kubernetes' annotation for a cause that the user gives.
+/// The Kubernetes annotation for a user-supplied change cause.
 pub const CHANGE_CAUSE: &str = "kubernetes.io/change-cause";
-/// Squall's annotation for the change that made a revision: time, author and command. It is always set automatically.
+/// Squall's annotation for the change that created a revision: time, author and command. It is set automatically.
 pub const CHANGE: &str = "squall.dev/change";
 
-/// Whether the user wants the command to be the cause of the change: the flag `--record`.
+/// Whether to record the command as the change cause (`--record`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
     /// The command is recorded.
     Command,
-    /// The cause stays as it is.
+    /// The existing change cause is left unchanged.
     Kept,
 }
 
 impl Cause {
-    /// Reads the flag.
+    /// Converts the value of `--record`.
     pub const fn of(record: bool) -> Self {
         if record { Self::Command } else { Self::Kept }
     }
 }
 
-/// Longer commands are cut after this many characters: a patch on the command line may be long.
+/// The maximum length of a recorded command, in characters. A patch on the command line can be long.
 const LONGEST: usize = 1_000;
 
-/// The command as it was typed, flags in their long form and after the words: `squall create --filename=x.yaml
-/// --record=true`.
+/// Returns the command line in canonical form, with long flags after the positional arguments: `squall create
+/// --filename=x.yaml --record=true`.
 pub fn command_line() -> String {
     let whole = canonical(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
     match whole.char_indices().nth(LONGEST) {
@@ -44,7 +44,7 @@ pub fn command_line() -> String {
     }
 }
 
-/// The record of a change: time, author and command.
+/// Returns the value of the [`CHANGE`] annotation: time, author and command.
 pub fn change() -> String {
     let who = std::env::var("USER").or_else(|_| std::env::var("LOGNAME")).unwrap_or_else(|_| "unknown".to_owned());
     let now = Timestamp::from_second(Timestamp::now().as_second()).unwrap_or_default();
@@ -58,7 +58,7 @@ pub fn warn_of_record(cause: Cause) {
     }
 }
 
-/// Records the change on an object whose template has changed, and its cause.
+/// Records the change and its cause on an object whose template has changed.
 pub fn note(object: &mut Object, cause: Cause) {
     if has_revisions(object.kind()) {
         object.meta_mut().annotations.insert(CHANGE.to_owned(), change());
@@ -66,14 +66,14 @@ pub fn note(object: &mut Object, cause: Cause) {
     record_cause(object, cause);
 }
 
-/// Sets the command as the cause of a change, if the user wants it.
+/// Sets the command as the change cause, if `--record` is set.
 pub fn record_cause(object: &mut Object, cause: Cause) {
     if cause == Cause::Command {
         object.meta_mut().annotations.insert(CHANGE_CAUSE.to_owned(), command_line());
     }
 }
 
-/// Like `note`, for a manifest.
+/// Like [`record_change`], for a manifest.
 pub fn note_in_manifest(kind: Kind, json: &mut Value, cause: Cause) {
     if cause == Cause::Kept && !has_revisions(kind) {
         return;
@@ -115,13 +115,13 @@ fn canonical(arguments: impl Iterator<Item = String>) -> String {
     words.join(" ")
 }
 
-/// Whether the next word is the flag's value.
+/// Returns whether the next argument is the flag's value.
 fn takes_value(flag: &clap::Arg) -> bool {
     let optional = flag.get_num_args().is_some_and(|range| range.min_values() == 0);
     matches!(flag.get_action(), ArgAction::Set | ArgAction::Append) && !optional
 }
 
-/// Finds the flag that a word stands for, and the value in the word.
+/// Returns the flag that an argument refers to, and its inline value.
 fn read_flag<'a>(
     command: &'a clap::Command,
     root: &'a clap::Command,

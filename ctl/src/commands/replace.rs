@@ -79,7 +79,7 @@ async fn put(
         Err(error) => return Err(error),
     };
     let Some(live) = live else { return create(context, document, args, changes, options).await };
-    // Objects that are managed with apply stay so.
+    // Keep the last-applied annotation current for objects that are managed with apply.
     if live.meta().annotations.contains_key(LAST_APPLIED) {
         keep_applied(document);
     }
@@ -114,7 +114,7 @@ async fn create(
     reply.object()
 }
 
-/// Keeps the record of the current revision, which holds until the template changes.
+/// Copies the live object's change annotation into the manifest. The annotation stays valid until the template changes.
 fn carry_along(document: &mut Document, live: &Object, cause: Cause) {
     let change = live.meta().annotations.get(CHANGE).cloned();
     let Some(annotations) = manifest::annotations_mut(&mut document.json) else { return };

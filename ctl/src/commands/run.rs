@@ -62,7 +62,7 @@ fn override_with(pod: &mut Value, fields: &str) -> Result<(), Problem> {
     Patch::parse(PatchType::Merge, fields.as_bytes())?.apply(pod, None)
 }
 
-/// Reads `KEY=VALUE` from each text.
+/// Parses each string as `KEY=VALUE`.
 fn pairs(texts: &[String], what: &str) -> Result<Vec<(String, String)>, Failure> {
     let pairs = texts.iter().map(|text| {
         let (name, value) = text

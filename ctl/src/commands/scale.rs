@@ -95,13 +95,13 @@ fn status_replicas(object: &Object) -> i32 {
     }
 }
 
-/// A number of an object of a user's kind, whose definition says where it is.
+/// Reads a replica count from a custom resource, at the path that its CRD's scale subresource defines.
 fn number(object: &CustomObject, place: impl Fn(&CustomResourceSubresourceScale) -> &str) -> Option<i32> {
-    let number = object.at(place(object.version()?.scale()?))?.as_i64()?;
-    i32::try_from(number).ok()
+    let count = object.at(place(object.version()?.scale()?))?.as_i64()?;
+    i32::try_from(count).ok()
 }
 
-/// Waits until the number of replicas is reached, or somebody sets another one.
+/// Waits until the replica count is reached, or until another client changes the desired count.
 async fn wait(context: &Context, resource: &ResourceRef, replicas: i32) -> Result<(), Failure> {
     let selection = Selection {
         kind: resource.kind,

@@ -1,4 +1,4 @@
-//! `squall snapshot`: saves all stored data to a file, checks it and restores it.
+//! `squall snapshot`: saves, verifies and restores snapshots of a cluster's data.
 
 use std::path::{Path, PathBuf};
 
@@ -50,7 +50,7 @@ async fn save(context: &Context, args: &SaveArgs) -> Result<(), Failure> {
 const OWNER_ONLY: u32 = 0o600;
 
 async fn write(context: &Context, path: &Path) -> Result<SnapshotSummary, Failure> {
-    // It has secrets in it, and follows nobody's link.
+    // The snapshot contains secrets. `create_new` also prevents following a symlink at this path.
     let mut options = File::options();
     let opened = options.write(true).create_new(true).mode(OWNER_ONLY).open(path).await;
     let mut file = opened.map_err(|error| unwritable(path, &error))?;

@@ -12,8 +12,8 @@ use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{line, line_error, number};
 
-/// Runs a soak on its own cluster. Fails with every violation. The first signal ends it early, with a verdict on what it
-/// did until then; the second one ends it at once.
+/// Runs a soak test on a temporary cluster, and fails with every violation. The first signal ends the test early, with
+/// a verdict on the work done so far. A second signal aborts it.
 pub async fn run(args: SoakArgs) -> Result<(), Failure> {
     let seed = args.seed.unwrap_or_else(|| fastrand::u64(..));
     let length = match args.duration {
@@ -21,7 +21,7 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
         None => Length::Work { writes: args.writes, faults: args.faults },
     };
     let plan = Plan { seed, length, writers: args.writers, readers: args.readers, watchers: args.watchers };
-    line_error(&format!("seed {seed}; repeat with: {}", command(&plan)));
+    line_error(&format!("seed {seed}; reproduce with: {}", command(&plan)));
     let folder = tempfile::tempdir().map_err(Failure::error)?;
     let options = RunOptions::to_the_end(TimingProfile::K8s, None, folder.path().to_owned());
     let mut interruption = Interruption::listen()?;
@@ -40,7 +40,7 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
             ended(&mut play, &mut interruption).await?
         }
         signal = interruption.wait() => {
-            line_error(&format!("{signal}: ending the soak; once more to end it at once"));
+            line_error(&format!("{signal}: finishing the soak test; interrupt again to abort"));
             options.enough.cancel();
             ended(&mut play, &mut interruption).await?
         }
@@ -57,7 +57,7 @@ pub async fn run(args: SoakArgs) -> Result<(), Failure> {
     Failure::all(report.violations.into_iter().map(Failure::error).collect())
 }
 
-/// Waits for the end of a soak that was told to end. A signal ends it at once.
+/// Waits for a cancelled soak test to finish. A signal aborts the wait.
 async fn ended<T>(play: impl Future<Output = T>, interruption: &mut Interruption) -> Result<T, Failure> {
     tokio::select! {
         record = play => Ok(record),
@@ -87,6 +87,6 @@ fn print(report: &Report) {
         count(report.unknown)
     ));
     line(&format!("  {} reads and {} watch events checked", count(report.reads), count(report.watched)));
-    line(&format!("  {:.1} s at most without an acknowledged write", report.longest_silence_seconds));
-    line(&format!("  {} contradictions", report.violations.len()));
+    line(&format!("  longest gap between acknowledged writes: {:.1} s", report.longest_silence_seconds));
+    line(&format!("  {} violations", report.violations.len()));
 }

@@ -1,4 +1,4 @@
-//! `squall top`: shows how much processor time and memory pods and nodes use, as kubectl does.
+//! `squall top`: shows the CPU and memory usage of pods and nodes, as kubectl does.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -15,10 +15,10 @@ use crate::failure::Failure;
 use crate::output::{line_error, print_cells};
 
 const GAP: usize = 3;
-/// Bytes of a mebibyte, in thousandths.
+/// One mebibyte, in thousandths of a byte.
 const MEBIBYTE: i128 = 1_024 * 1_024 * 1_000;
 
-/// Processor time and memory.
+/// CPU and memory usage.
 type Amounts = (Milli, Milli);
 
 /// Runs a command.
@@ -74,7 +74,7 @@ fn used(metrics: &Metrics) -> Amounts {
     (of("cpu"), of("memory"))
 }
 
-/// The place of a row: those that use most come first.
+/// Returns the sort key of a row. The highest usage sorts first.
 fn place(by: Option<Used>, (cpu, memory): Amounts) -> Reverse<Milli> {
     Reverse(match by {
         Some(Used::Cpu) => cpu,
@@ -87,12 +87,12 @@ fn shown((cpu, memory): Amounts) -> [String; 2] {
     [format!("{}m", cpu.0), format!("{}Mi", memory.0 / MEBIBYTE)]
 }
 
-/// kubectl: a gap follows the last column too.
+/// Builds a row. As in kubectl, the last column is followed by a gap.
 fn row<'a>(cells: impl IntoIterator<Item = &'a str>) -> Vec<String> {
     cells.into_iter().chain([""]).map(str::to_owned).collect()
 }
 
-/// The nodes of pods, by namespace and name.
+/// The node of each pod, by namespace and name.
 type Places = BTreeMap<(String, String), String>;
 
 fn pod_rows(mut metrics: Vec<Metrics>, args: &TopPodArgs, nodes: Option<&Places>) -> Vec<Vec<String>> {

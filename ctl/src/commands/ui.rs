@@ -6,7 +6,7 @@ use squall_cluster::{Cluster, Lifetime, wait_until_ready};
 use squall_ui::Window;
 
 use crate::cli::UiArgs;
-use crate::commands::chaos::START_OF_REPLAY;
+use crate::commands::chaos::PATIENCE;
 use crate::context::cluster_folder;
 use crate::failure::Failure;
 use crate::interruption::Interruption;
@@ -28,10 +28,10 @@ pub async fn run(args: UiArgs) -> Result<(), Failure> {
             None => None,
         };
         let begin = args.revision.map(|revision| format!("#{revision}")).unwrap_or_default();
-        line(&format!("Open this link. It works once: {}{begin}", window.link()));
-        shared.iter().for_each(|link| line(&format!("For all who only watch: {link}")));
-        line("Press Ctrl-C to end.");
-        Ok(window.serve(move |next| line(&format!("Opened. For another browser: {next}{begin}"))).await?)
+        line(&format!("Open this single-use link: {}{begin}", window.link()));
+        shared.iter().for_each(|link| line(&format!("Read-only link to share: {link}")));
+        line("Press Ctrl-C to stop.");
+        Ok(window.serve(move |next| line(&format!("Link used. For another browser: {next}{begin}"))).await?)
     };
     let ended = tokio::select! {
         served = served => served,
@@ -44,11 +44,11 @@ pub async fn run(args: UiArgs) -> Result<(), Failure> {
     ended.and(removed.map_err(Failure::from))
 }
 
-/// Serves the journal of an earlier run with an apiserver of its own.
+/// Starts a dedicated apiserver that serves the journal of an earlier run.
 async fn replay(journal: &Path, folder: &Path) -> Result<Cluster, Failure> {
     let (mut cluster, _) = Cluster::replay(folder, journal, None)?;
     cluster.start_all()?;
     let client = cluster.client()?;
-    wait_until_ready(&mut cluster, &client, START_OF_REPLAY).await?;
+    wait_until_ready(&mut cluster, &client, PATIENCE).await?;
     Ok(cluster)
 }

@@ -10,10 +10,11 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{indented, line, text};
 
-/// The version of all programs of this build.
+/// The version of this build.
 const OWN: &str = concat!("v", env!("CARGO_PKG_VERSION"));
 
-/// Shows the versions. The version of the servers is that of the nodes, which belong to the same build.
+/// Shows the client and server versions. The server version is read from the nodes, which run the same build as the
+/// apiservers.
 pub async fn run(global: &Global, args: VersionArgs) -> Result<(), Failure> {
     let servers = if args.client { Ok(Vec::new()) } else { servers(global).await };
     let found = servers.as_ref().map_or(&[] as &[String], Vec::as_slice);

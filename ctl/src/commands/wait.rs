@@ -16,7 +16,7 @@ use crate::output::jsonpath::text_of;
 use crate::output::{line, line_error, named};
 use crate::selection::{self, Wanted};
 
-/// kubectl: the meaning of a negative timeout.
+/// The timeout that kubectl uses for a negative `--timeout`.
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3_600);
 
 /// The condition to wait for.
@@ -29,12 +29,12 @@ enum Goal {
     Path(Path, Option<String>),
 }
 
-/// How long a goal is waited for.
+/// How long to wait for a goal.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Patience {
-    /// Not at all: one check, however long it takes.
+    /// Check once, without a time limit on the check itself.
     None,
-    /// Until it is reached, or the caller gives up.
+    /// Wait until the goal is reached or the caller cancels.
     Endless,
 }
 
@@ -79,7 +79,7 @@ fn goal(text: &str) -> Result<Goal, Failure> {
         return Ok(Goal::Condition(name.to_owned(), value.to_owned()));
     }
     if let Some(path) = text.strip_prefix("jsonpath=") {
-        // The value comes after the closing brace of the path, which may contain equals signs itself.
+        // The value follows the closing brace of the path. The path itself may contain equals signs.
         let (path, value) = match (path.split_once("}="), path.split_once('=')) {
             (Some((path, value)), _) => (format!("{path}}}"), Some(unquoted(value))),
             (None, Some((path, value))) if !path.contains('[') => (path.to_owned(), Some(unquoted(value))),
@@ -162,7 +162,8 @@ async fn watch(
     }
 }
 
-/// Whether a condition has a value. False as long as the controller has not observed the latest generation.
+/// Returns whether a condition has the given value. Returns `false` until the controller has observed the latest
+/// generation.
 fn has_condition(object: &Object, name: &str, value: &str) -> bool {
     let json = object.to_json();
     let observed = json.pointer("/status/observedGeneration").and_then(Value::as_i64);

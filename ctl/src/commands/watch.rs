@@ -10,16 +10,17 @@ use crate::context::{Context, cluster_folder};
 use crate::failure::Failure;
 use crate::interruption::Interruption;
 
-/// Shows the cluster until the user ends it: that of a folder, or the one of others that the kubeconfig names.
+/// Shows a cluster until the user quits: either the local cluster in a directory, or an external cluster from the
+/// kubeconfig.
 pub async fn run(global: &Global, args: WatchArgs) -> Result<(), Failure> {
     if !std::io::stdout().is_terminal() {
         return Err(Failure::error(format!(
-            "standard output is no terminal; a script can use \"{} get --watch -o json\"",
+            "standard output is not a terminal; in a script, use \"{} get --watch -o json\"",
             own_name()
         )));
     }
     let folder = cluster_folder(&args.dir)?;
-    // A lab in this folder goes before the cluster that KUBECONFIG names for other programs.
+    // A local cluster takes precedence over `KUBECONFIG`, which may be set for other programs.
     let is_chosen = global.kubeconfig.is_some() || global.context.is_some();
     let is_fallback = std::env::var_os("KUBECONFIG").is_some() && !Cluster::exists(&folder);
     let is_named = args.dir.dir.is_none() && (is_chosen || is_fallback);
@@ -33,7 +34,7 @@ pub async fn run(global: &Global, args: WatchArgs) -> Result<(), Failure> {
     }
     let cluster = Cluster::open(&folder, Lifetime::Detached)?;
     let mut interruption = Interruption::listen()?;
-    // Whatever ends it, the terminal is as it was before.
+    // The terminal is restored however the view ends.
     tokio::select! {
         shown = terminal::watch(&cluster) => Ok(shown?),
         _ = interruption.wait() => Ok(()),

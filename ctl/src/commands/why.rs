@@ -1,4 +1,4 @@
-//! `squall why`: explains in one sentence what an object is waiting for, with evidence, and says what to do.
+//! `squall why`: explains in one sentence what an object is waiting for, with evidence and a suggested fix.
 
 use serde_json::json;
 use squall_api::Object;
@@ -11,7 +11,7 @@ use crate::failure::Failure;
 use crate::output::{line, line_error, named};
 use crate::selection::{self, Namespaces, Target};
 
-/// Prints the answer for each object, or for everything that is stuck.
+/// Prints an explanation for each object, or for everything that is stuck.
 pub async fn run(context: &Context, args: WhyArgs) -> Result<(), Failure> {
     let print = match args.output.as_deref() {
         None | Some("") => print,
@@ -43,7 +43,7 @@ async fn survey(context: &Context, namespaces: Namespaces, print: fn(&Object, &A
     Ok(())
 }
 
-/// Fetches the objects that the words name.
+/// Fetches the objects that the arguments select.
 async fn wanted(context: &Context, words: &[String]) -> Result<Vec<Object>, Failure> {
     let targets = match selection::targets(context, words).await {
         Ok(targets) => targets,
@@ -52,7 +52,7 @@ async fn wanted(context: &Context, words: &[String]) -> Result<Vec<Object>, Fail
     };
     let (mut objects, one) = (Vec::new(), targets.len() == 1);
     for Target { kind, names } in targets {
-        // Of `all`, those that can be explained.
+        // When several kinds are selected, as with `all`, skip those that cannot be explained.
         if !one && names.is_empty() && !squall_why::explains(kind) {
             continue;
         }
@@ -67,7 +67,7 @@ async fn wanted(context: &Context, words: &[String]) -> Result<Vec<Object>, Fail
     Ok(objects)
 }
 
-/// Finds objects of any kind that can be explained.
+/// Finds objects by name, among all kinds that can be explained.
 async fn by_name(context: &Context, names: &[String]) -> Result<Vec<Object>, Failure> {
     let mut objects = Vec::new();
     'names: for name in names {
@@ -82,12 +82,12 @@ async fn by_name(context: &Context, names: &[String]) -> Result<Vec<Object>, Fai
                 Err(error) => return Err(error.into()),
             }
         }
-        return Err(Failure::error(format!("no {} is named {name:?}, and no type of resource", kinds())));
+        return Err(Failure::error(format!("no {} is named {name:?}, and it is not a resource type", kinds())));
     }
     Ok(objects)
 }
 
-/// The kinds that can be explained: `deployment, pod or node`.
+/// Lists the kinds that can be explained, like `deployment, pod or node`.
 fn kinds() -> String {
     let known: Vec<&str> = squall_why::by_name().map(|kind| kind.info().singular).collect();
     let (last, others) = known.split_last().unwrap_or((&"", &[]));
@@ -105,7 +105,7 @@ fn print(object: &Object, answer: &Answer) {
         line(&format!("  {:<width$}  {} (version {})", evidence.object, evidence.says, evidence.resource_version));
     }
     if let Some(remedy) = answer.remedy() {
-        line(&format!("To mend it, {remedy}."));
+        line(&format!("To fix this, {remedy}."));
     }
 }
 

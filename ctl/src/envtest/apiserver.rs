@@ -1,5 +1,5 @@
-//! The program `kube-apiserver`: a cluster of one apiserver, which also serves the address that the suite has chosen, with
-//! the suite's certificates.
+//! The `kube-apiserver` replacement: a cluster with one apiserver, which also listens on the suite's address with the
+//! suite's certificates.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::Path;
@@ -12,21 +12,21 @@ use super::End;
 use super::flags::Flags;
 use crate::failure::Failure;
 
-/// The variable that says how much of a cluster a suite has.
+/// The environment variable that selects the [`Mode`].
 const EXTENT: &str = "SQUALL_ENVTEST";
-/// envtest gives up after 20 s.
+/// How long to wait for the cluster to be ready. envtest gives up after 20 s.
 const PATIENCE: Duration = Duration::from_secs(20);
-/// How often to look whether all processes run.
+/// How often to check that all processes are running.
 const LOOK: Duration = Duration::from_secs(1);
-/// Nodes of a whole cluster. They share a process.
+/// The number of nodes in a full cluster. They share one process.
 const NODES: usize = 3;
 
-/// How much of a cluster a suite has.
+/// Which cluster components a suite gets.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Extent {
-    /// Nothing but the API, as with envtest's own programs.
+    /// Only the API, as with envtest's own binaries.
     Api,
-    /// Owned objects go with their owners, and namespaces end.
+    /// The API, garbage collection and namespace deletion.
     Collected,
     /// All controllers, and nodes that run pods.
     Whole,
@@ -39,7 +39,7 @@ impl Extent {
             "gc" => Ok(Self::Collected),
             "all" => Ok(Self::Whole),
             _ => Err(Failure::error(format!(
-                "{EXTENT} is {value:?}; it may be \"api\" (the default), \"gc\" or \"all\""
+                "{EXTENT} is {value:?}; expected \"api\" (the default), \"gc\" or \"all\""
             ))),
         }
     }
@@ -67,13 +67,13 @@ impl Extent {
     }
 }
 
-/// Serves a new cluster until its end, and removes it.
+/// Runs a new cluster until shutdown, and then deletes it.
 pub async fn serve(flags: &Flags, mut end: End) -> Result<(), Failure> {
     let extent = Extent::of(&std::env::var(EXTENT).unwrap_or_default())?;
     let files = Path::new(needed(flags, "cert-dir")?);
     let suite = Suite {
         listen: address(flags)?,
-        // Only the cluster's own range is on this machine, where its nodes serve it.
+        // A full cluster keeps its own Service range, because its nodes can serve only that range on this machine.
         services: flags
             .get("service-cluster-ip-range")
             .filter(|range| extent != Extent::Whole && is_range(range))
@@ -95,7 +95,7 @@ pub async fn serve(flags: &Flags, mut end: End) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Waits for the end. Fails if a process of the cluster ends before.
+/// Waits for shutdown. Fails if a cluster process exits first.
 async fn guard(cluster: &mut Cluster, end: &mut End) -> Result<(), Failure> {
     loop {
         tokio::select! {
@@ -123,12 +123,13 @@ fn address(flags: &Flags) -> Result<SocketAddr, Failure> {
     Ok(SocketAddr::new(host, port))
 }
 
-/// Whether services can have addresses of this range. Others, such as those of IPv6, are replaced by the cluster's own.
+/// Returns whether `range` can be used as the Service range. Other ranges, such as IPv6, are replaced by the cluster's
+/// default.
 fn is_range(range: &str) -> bool {
     range.parse::<Cidr>().is_ok_and(|range| (2..=20).contains(&range.bits()))
 }
 
-/// Copies the suite's certificates to where the apiserver looks for them.
+/// Copies the suite's certificates to the directory where the apiserver expects them.
 fn give_certificates(flags: &Flags, files: &Path, folder: &Path) -> Result<(), Failure> {
     let read =
         |path: &Path| std::fs::read(path).map_err(|error| Failure::error(format!("{}: {error}", path.display())));

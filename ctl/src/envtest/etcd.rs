@@ -1,4 +1,4 @@
-//! The program `etcd`: it says that it is well.
+//! The `etcd` replacement: a stub that only reports that it is healthy.
 
 use std::convert::Infallible;
 
@@ -14,7 +14,7 @@ use super::End;
 use super::flags::Flags;
 use crate::failure::Failure;
 
-/// Answers whoever asks whether it is well, until its end.
+/// Responds to every request with a healthy status, until shutdown.
 pub async fn serve(flags: &Flags, mut end: End) -> Result<(), Failure> {
     let missing =
         || Failure::error("--listen-client-urls is missing, as in --listen-client-urls=http://127.0.0.1:2379");
@@ -27,7 +27,7 @@ pub async fn serve(flags: &Flags, mut end: End) -> Result<(), Failure> {
         tokio::select! {
             accepted = listener.accept() => {
                 let (stream, _) = accepted.map_err(Failure::error)?;
-                // A client that goes away is no harm.
+                // Connection errors are ignored.
                 tokio::spawn(http1::Builder::new().serve_connection(TokioIo::new(stream), service_fn(well)));
             }
             () = end.come() => return Ok(()),

@@ -1,4 +1,5 @@
-//! The flags of Kubernetes' own programs: `--name=value`, or `--name` alone. A suite adds its own, so unknown ones are taken.
+//! Parses the flags of Kubernetes binaries: `--name=value`, or `--name` alone. Unknown flags are accepted, because
+//! suites add their own.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +8,7 @@ use std::collections::BTreeMap;
 pub struct Flags(BTreeMap<String, String>);
 
 impl Flags {
-    /// Reads a command line. If a flag is repeated, its last value counts.
+    /// Parses a command line. If a flag is repeated, the last value wins.
     pub fn of(words: impl Iterator<Item = String>) -> Self {
         let flag = |word: String| {
             let (name, value) = word.split_once('=').unwrap_or((&word, ""));
@@ -21,7 +22,7 @@ impl Flags {
         self.0.get(name).map(String::as_str).filter(|value| !value.is_empty())
     }
 
-    /// Whether a flag is there.
+    /// Returns whether a flag is present.
     pub fn has(&self, name: &str) -> bool {
         self.0.contains_key(name)
     }

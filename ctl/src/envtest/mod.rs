@@ -1,5 +1,7 @@
-//! The programs that a test suite with envtest starts, under the names by which it knows them. `apiserver` stands in for
-//! `kube-apiserver`, and `etcd` for the store, of which a cluster has its own. `flags` reads the command line of either.
+//! Replacements for the binaries that an envtest suite starts.
+//!
+//! `apiserver` replaces `kube-apiserver`. `etcd` is a stub, because a Squall cluster has its own store. `flags` parses
+//! the command line of both.
 
 mod apiserver;
 mod etcd;
@@ -18,10 +20,10 @@ use crate::interruption::Interruption;
 use crate::output::{line, report};
 use flags::Flags;
 
-/// The names under which a suite looks for programs. Under the last one, this program is itself: it has kubectl's verbs.
+/// The binary names that a suite looks for. Invoked as `kubectl`, this binary is the normal CLI.
 pub const PROGRAMS: [&str; 3] = ["etcd", "kube-apiserver", "kubectl"];
 
-/// A program that this one stands in for.
+/// An envtest binary that this binary can act as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StandIn {
     /// `etcd`.
@@ -31,7 +33,7 @@ pub enum StandIn {
 }
 
 impl StandIn {
-    /// Returns the program by whose name this one was called, if it stands in for that.
+    /// Returns the binary to act as, based on the name by which this process was invoked.
     pub fn called(name: &OsStr) -> Option<Self> {
         match Path::new(name).file_name()?.to_str()? {
             "etcd" => Some(Self::Etcd),
@@ -40,7 +42,7 @@ impl StandIn {
         }
     }
 
-    /// Does what the command line says.
+    /// Parses the command line and runs the binary.
     pub fn main(self) -> ExitCode {
         let flags = Flags::of(std::env::args_os().skip(1).map(|word| word.to_string_lossy().into_owned()));
         if flags.has("help") || flags.has("h") {
@@ -66,22 +68,23 @@ impl StandIn {
         }
     }
 
-    /// The help. envtest looks there for flags that only some versions have, and this one needs none of them.
+    /// Returns the help text. envtest searches it for version-specific flags, none of which are needed here.
     const fn help(self) -> &'static str {
         match self {
             Self::Etcd => {
-                "Squall in the place of etcd, for test suites with envtest: it says that it is well.\n\
-                 Squall's kube-apiserver has a store of its own."
+                "Squall's replacement for etcd in envtest suites. It only serves health checks.\n\
+                 Squall's kube-apiserver has its own store."
             }
             Self::Apiserver => {
-                "Squall in the place of kube-apiserver, for test suites with envtest.\n\
-                 SQUALL_ENVTEST=gc adds garbage collection and the end of namespaces, SQUALL_ENVTEST=all a whole cluster."
+                "Squall's replacement for kube-apiserver in envtest suites.\n\
+                 SQUALL_ENVTEST=gc adds garbage collection and namespace deletion; SQUALL_ENVTEST=all runs a full cluster."
             }
         }
     }
 }
 
-/// The end of such a program: a signal, or the end of the suite that has started it, even if that was killed.
+/// The shutdown trigger: a signal, or the exit of the test suite that started this process, even if the suite was
+/// killed.
 pub struct End {
     interruption: Interruption,
     suite: u32,
@@ -92,11 +95,11 @@ impl End {
         Ok(Self { interruption: Interruption::listen()?, suite: parent_id() })
     }
 
-    /// Waits for it.
+    /// Waits until shutdown is triggered.
     pub async fn come(&mut self) {
         tokio::select! {
             _ = self.interruption.wait() => {}
-            // A suite that is gone already has ended.
+            // Completes immediately if the suite has already exited.
             _ = ended(self.suite) => {}
         }
     }

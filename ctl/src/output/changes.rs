@@ -10,7 +10,7 @@ use crate::failure::Failure;
 #[derive(Debug, Clone)]
 pub struct Changes {
     format: Format,
-    /// Whether changes are only tried; noted at the end of each line.
+    /// The dry run mode, which is noted at the end of each line.
     pub dry_run: DryRun,
 }
 

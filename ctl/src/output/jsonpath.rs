@@ -1,4 +1,4 @@
-//! Templates of `-o jsonpath`: text, `{.path}`, `{range .path}...{end}` and `{"literal"}`, as kubectl reads them.
+//! The templates of `-o jsonpath`, with kubectl's syntax: text, `{.path}`, `{range .path}...{end}` and `{"literal"}`.
 
 use serde_json::Value;
 use squall_api::jsonpath::Path;
@@ -53,7 +53,7 @@ impl Template {
     }
 }
 
-/// The position at which the leading brace is closed.
+/// Returns the position of the brace that closes the leading brace.
 fn end_of_action(text: &str) -> Option<usize> {
     let mut quote = None;
     let mut escaped = false;
@@ -71,7 +71,7 @@ fn end_of_action(text: &str) -> Option<usize> {
     None
 }
 
-/// Parses the content of one pair of braces: paths and literals, one after the other.
+/// Parses the contents of one pair of braces: a sequence of paths and literals.
 fn pieces(action: &str) -> Result<Vec<Node>, String> {
     let mut nodes = Vec::new();
     let mut rest = action;
@@ -95,7 +95,7 @@ fn pieces(action: &str) -> Result<Vec<Node>, String> {
     Ok(nodes)
 }
 
-/// The end of the leading path: a space or a quote outside of brackets.
+/// Returns the end of the leading path: the first space or quote outside brackets.
 fn end_of_path(text: &str) -> usize {
     let mut depth = 0;
     for (at, character) in text.char_indices() {
@@ -109,7 +109,7 @@ fn end_of_path(text: &str) -> usize {
     text.len()
 }
 
-/// The position at which the leading quote is closed.
+/// Returns the position of the quote that closes the leading quote.
 fn end_of_quote(text: &str, quote: char) -> Option<usize> {
     let mut escaped = true;
     for (at, character) in text.char_indices() {
@@ -158,7 +158,7 @@ fn render(nodes: &[Node], root: &Value, current: &Value, out: &mut String) {
     }
 }
 
-/// A value as text: strings as they are, everything else as JSON.
+/// Formats a value: strings without quotes, and everything else as JSON.
 pub fn text_of(value: &Value) -> String {
     match value {
         Value::String(text) => text.clone(),

@@ -1,4 +1,4 @@
-//! A live view: lines that are redrawn in place on a terminal; in a pipe, one line for each change.
+//! A live view. On a terminal its lines are redrawn in place; in a pipe it prints one line per change.
 
 use std::io::{IsTerminal, Write};
 
@@ -7,20 +7,20 @@ use rustix::termios::tcgetwinsize;
 use super::{escaped, line_error};
 
 pub struct Live {
-    /// How many lines stand on the terminal. `None` in a pipe.
+    /// The number of lines currently drawn on the terminal, or `None` in a pipe.
     drawn: Option<usize>,
     /// The last state that was printed to a pipe.
     last: Option<String>,
 }
 
 impl Live {
-    /// A view on standard error: standard output is for results.
+    /// Creates a view on stderr, so that stdout stays free for results.
     pub fn new() -> Self {
         Self { drawn: std::io::stderr().is_terminal().then_some(0), last: None }
     }
 
-    /// Shows these lines from now on, the first one after the time `stamp`. In a pipe, prints them only when `state`
-    /// changes, which leaves out the values that change all the time.
+    /// Shows `lines`, with the time `stamp` before the first. In a pipe, prints them only when `state` changes. `state`
+    /// should omit values that change constantly.
     pub fn show(&mut self, stamp: &str, state: &str, lines: &[String]) {
         match self.drawn {
             Some(drawn) => {
@@ -38,8 +38,8 @@ impl Live {
     }
 }
 
-/// Returns what replaces the lines that were drawn before. A longer line than the terminal has columns is cut, since it would
-/// take two; a terminal that does not say how many it has takes any.
+/// Returns the escape sequences and text that replace the previously drawn lines. Lines are truncated to `columns` so
+/// that they do not wrap; 0 means that the width is unknown.
 fn redrawn(stamp: &str, lines: &[String], drawn: usize, columns: usize) -> String {
     let mut text = if drawn > 0 { format!("\x1b[{drawn}A") } else { String::new() };
     for (place, line) in lines.iter().enumerate() {
@@ -51,7 +51,7 @@ fn redrawn(stamp: &str, lines: &[String], drawn: usize, columns: usize) -> Strin
     text + "\x1b[J"
 }
 
-/// A count with commas between thousands.
+/// Formats a count with thousands separators.
 pub fn number(count: usize) -> String {
     let digits = count.to_string();
     let groups = digits.as_bytes().rchunks(3).rev().map(String::from_utf8_lossy);

@@ -1,4 +1,4 @@
-//! Prints the output of commands: tables, objects, descriptions. The only place that writes to the terminal.
+//! Prints the output of commands: tables, objects and descriptions. No other module writes to the terminal.
 
 mod changes;
 pub mod jsonpath;
@@ -20,20 +20,20 @@ pub use table::{Rows, print_cells, print_table, rows_as_text};
 
 use crate::failure::Failure;
 
-/// The first error of standard output. Commands continue after it, to finish what they have begun.
+/// The first error from writing to stdout. Commands continue after the error, so that they finish what they started.
 static BROKEN: OnceLock<io::Error> = OnceLock::new();
 
-/// Prints a line to standard output. Others may have written parts of it: no terminal obeys them.
+/// Prints a line to stdout. Control characters are escaped, because the text may come from other users.
 pub fn line(text: &str) {
     raw_line(&escaped(text));
 }
 
-/// Prints a line as it is. kubectl: only the logs of containers.
+/// Prints a line without escaping. As in kubectl, this is used only for container logs.
 pub fn raw_line(text: &str) {
     written(writeln!(io::stdout(), "{text}"));
 }
 
-/// Makes the control characters visible that a terminal obeys, as kubectl does.
+/// Escapes the control characters that a terminal would interpret, as kubectl does.
 pub fn escaped(text: &str) -> Cow<'_, str> {
     match text.contains(['\u{1b}', '\r']) {
         true => text.replace('\u{1b}', "^[").replace('\r', "\\r").into(),

@@ -98,7 +98,7 @@ fn columns_of_file(text: &str) -> Result<Vec<(String, Path)>, Failure> {
     columns.collect()
 }
 
-/// `deployment.apps/kubia`.
+/// Returns an object's name with its type, like `deployment.apps/kubia`.
 pub fn named(object: &Object) -> String {
     format!("{}/{}", object.kind().info().singular_group(), object.meta().name)
 }
@@ -163,7 +163,7 @@ pub enum ManagedFields {
 }
 
 impl ManagedFields {
-    /// Reads the flag `--show-managed-fields`.
+    /// Converts the value of `--show-managed-fields`.
     const fn of(shown: bool) -> Self {
         if shown { Self::Shown } else { Self::Hidden }
     }

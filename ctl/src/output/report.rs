@@ -1,4 +1,4 @@
-//! The end of a command: its messages on standard error and its exit code, or that nobody reads its output any more.
+//! Ending a command: reports failures with an exit code, and detects when stdout has no reader.
 
 use std::future::pending;
 use std::process::ExitCode;
@@ -28,7 +28,7 @@ pub fn report_usage(error: &clap::Error) -> ExitCode {
     ExitCode::from(MISUSED)
 }
 
-/// Returns on Ctrl-C, and when the reader of standard output is gone: `squall get pods --watch | head -1`.
+/// Completes on Ctrl-C, or when the reader of stdout has exited, as in `squall get pods --watch | head -1`.
 pub async fn unwatched() {
     tokio::select! {
         _ = tokio::signal::ctrl_c() => {}
@@ -38,10 +38,10 @@ pub async fn unwatched() {
 
 async fn unread() {
     let (sender, gone) = oneshot::channel();
-    // A separate thread ends with the process. The runtime would wait for one of its own threads.
+    // Use a detached thread, because the runtime would wait for a blocking task at shutdown.
     thread::spawn(move || {
         let output = io::stdout();
-        // Even without requested events, poll reports that the other end is closed. For a file it never returns.
+        // `poll` reports a closed pipe even if no events are requested. For a regular file, it never returns.
         let mut asked = [PollFd::new(&output, PollFlags::empty())];
         let told = loop {
             match poll(&mut asked, None) {
@@ -50,7 +50,7 @@ async fn unread() {
             }
         };
         if told.is_ok() {
-            // Without a receiver, the command has ended for another reason.
+            // If the receiver is gone, the command has already ended for another reason.
             sender.send(()).ok();
         }
     });

@@ -1,4 +1,5 @@
-//! Tables as kubectl prints them: each column is three wider than its widest cell, the last one is not padded.
+//! Tables in kubectl's layout: each column is three characters wider than its widest cell, and the last column is not
+//! padded.
 
 use jiff::Timestamp;
 use squall_api::table::Width;
@@ -9,7 +10,7 @@ use super::line;
 /// Spaces between two columns. A column with its gap has at least twice this width.
 const GAP: usize = 3;
 
-/// How a table is shown.
+/// The options for printing a table.
 #[derive(Debug, Clone, Default)]
 pub struct Rows {
     pub wide: bool,
@@ -39,7 +40,7 @@ pub fn print_table(kind: Kind, objects: &[Object], rows: &Rows, now: Timestamp) 
     widths
 }
 
-/// The heading of each column of an object's kind, and whether it is for wide tables only.
+/// Returns the heading of each column for an object's kind, and whether the column appears only in wide tables.
 fn columns(kind: Kind, object: Option<&Object>) -> Vec<(String, Width)> {
     match object.and_then(Object::version).map(|version| version.columns()) {
         Some(columns) if !columns.is_empty() => {
@@ -72,7 +73,7 @@ fn row(object: &Object, rows: &Rows, now: Timestamp) -> Vec<String> {
         }
         let is_name = heading == "NAME";
         let cell = if is_name && rows.with_kind { format!("{}/{cell}", kind.info().singular_group()) } else { cell };
-        // Kubernetes: a cell ends at its first line break.
+        // As in Kubernetes, a cell is truncated at its first line break.
         cells.push(match cell.split_once(['\n', '\r', '\u{c}']) {
             Some((first, _)) => format!("{first}..."),
             None => cell,
@@ -94,7 +95,7 @@ pub fn rows_as_text(rows: &[Vec<String>], gap: usize) -> Vec<String> {
     aligned(rows, &widths(rows, &[]), gap)
 }
 
-/// The width of each column, at least the one in `before`.
+/// Returns the width of each column, which is at least its width in `before`.
 fn widths(rows: &[Vec<String>], before: &[usize]) -> Vec<usize> {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let cells = |column: usize| rows.iter().filter_map(move |row| row.get(column)).map(|cell| cell.chars().count());

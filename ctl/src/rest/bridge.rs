@@ -1,4 +1,4 @@
-//! The services that this program's client asks, answered by such a cluster.
+//! Implements Squall's gRPC services on top of an external cluster's REST API.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex};
@@ -18,15 +18,15 @@ use super::server::Server;
 use crate::kinds::Kinds;
 use crate::output::line_error;
 
-/// So many events wait for whoever watches.
+/// The number of events buffered for a watcher.
 const WAITING: usize = 256;
 
-/// A cluster that is only read.
+/// A read-only gRPC view of an external cluster.
 pub struct Bridge {
     server: Arc<Server>,
-    /// The kinds that its users have defined, once one is asked for.
+    /// The cluster's custom resource kinds, fetched on first use.
     kinds: OnceCell<Kinds>,
-    /// What the user was told that nobody may read.
+    /// The Forbidden errors that were already reported to the user.
     told: Mutex<BTreeSet<String>>,
 }
 
@@ -46,7 +46,7 @@ impl Bridge {
         kinds.of_word(&word).ok_or_else(|| Error::bad_request(format!("the cluster has no {word}")))
     }
 
-    /// Returns the definitions of kinds. A user who may not read them has none.
+    /// Returns the cluster's CRDs, or none if the user is not allowed to list them.
     async fn definitions(&self) -> Result<Vec<squall_api::apiextensions::v1::CustomResourceDefinition>, Error> {
         let kind = Kind::CustomResourceDefinition;
         let info = kind.info();
@@ -76,9 +76,9 @@ impl Bridge {
     }
 }
 
-/// The answer to whatever would change something, or is not known here.
+/// Returns the error for a write or any other unsupported request.
 fn refused<T>() -> Result<T, Status> {
-    let text = "this cluster is not one of Squall's: it can be read (get, list, watch), and nothing else";
+    let text = "this is not a Squall cluster, so only get, list and watch are supported";
     Err(status(Error::new(Reason::MethodNotAllowed, text.to_owned(), None)))
 }
 
@@ -107,7 +107,7 @@ impl Objects for Bridge {
             objects::list(&self.server, kind, &request).await
         };
         read.await.map(Response::new).map_err(|error| {
-            // Whoever asks may do without it.
+            // The caller may continue without these objects, so warn once that they are missing.
             let is_new = error.is(Reason::Forbidden)
                 && self.told.lock().is_ok_and(|mut told| told.insert(error.status.message.clone()));
             if is_new {
@@ -124,7 +124,7 @@ impl Objects for Bridge {
         let server = self.server.clone();
         tokio::spawn(async move {
             if let Err(error) = objects::watch(&server, kind, request, &watcher).await {
-                // Without a watcher, nobody wants to know.
+                // If the watcher is gone, there is no one to report the error to.
                 watcher.send(Err(status(error))).await.ok();
             }
         });

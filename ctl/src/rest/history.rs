@@ -1,4 +1,4 @@
-//! What a cluster without a journal still knows of its past: who wrote which fields last, and its events.
+//! The history of objects in a cluster without a journal, reconstructed from managed fields and events.
 
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
@@ -15,10 +15,10 @@ use crate::failure::Failure;
 use crate::output::{line, line_error, named};
 use crate::selection::{self, Namespaces, Target};
 
-/// So many fields of a change are shown.
+/// The maximum number of fields shown for a change.
 const FIELDS: usize = 8;
 
-/// Something that happened to an object.
+/// One entry in an object's history.
 #[derive(Debug, PartialEq, Eq)]
 struct Trace {
     time: Option<Timestamp>,
@@ -28,11 +28,11 @@ struct Trace {
     fields: Vec<String>,
 }
 
-/// Prints what is known of each object, oldest first.
+/// Prints the known history of each object, oldest first.
 pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
     if args.what.is_empty() || args.watch || args.since > 0 {
         let text =
-            "only Squall's own clusters keep a journal; of another one, name objects, like \"history deployment web\"";
+            "only Squall clusters keep a journal; for other clusters, specify the objects, like \"history deployment web\"";
         return Err(Failure::error(text));
     }
     let namespaces = Namespaces::of(args.all_namespaces);
@@ -48,14 +48,14 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
         }
         let events = Api::<Event>::new(context.client.clone(), &namespace);
         let events = match events.list("", &format!("involvedObject.kind={}", kind.info().kind)).await {
-            // The bridge has named what is left out.
+            // The bridge has already warned about the missing events.
             Err(error) if error.is(Reason::Forbidden) => Vec::new(),
             events => events?,
         };
         traces.extend(objects.iter().flat_map(|object| of(object, &events)));
     }
     if traces.is_empty() {
-        return Err(Failure::error("nothing is known of such an object"));
+        return Err(Failure::error("no matching objects found"));
     }
     traces.sort_by_key(|trace| trace.time);
     for Trace { time, object, text, fields } in &traces {
@@ -72,11 +72,11 @@ pub async fn run(context: &Context, args: &HistoryArgs) -> Result<(), Failure> {
             line(&format!("        and {} more", fields.len() - FIELDS));
         }
     }
-    line_error("This cluster keeps no journal: of each writer, only the last change is known.");
+    line_error("This cluster keeps no journal, so only the last change by each field manager is shown.");
     Ok(())
 }
 
-/// Returns what an object and the events know of its past.
+/// Returns the history entries derived from an object's metadata and events.
 fn of(object: &Object, events: &[Event]) -> Vec<Trace> {
     let (meta, name) = (object.meta(), named(object));
     let trace = |time: Option<Timestamp>, text: String, fields| Trace { time, object: name.clone(), text, fields };
@@ -96,7 +96,7 @@ fn of(object: &Object, events: &[Event]) -> Vec<Trace> {
     std::iter::once(created).chain(writes).chain(happened).collect()
 }
 
-/// Collects the fields of a `fieldsV1`: `spec.template.spec.containers[name=web].image`.
+/// Collects the field paths of a `fieldsV1` value, like `spec.template.spec.containers[name=web].image`.
 fn walk(fields: &Value, path: &str, paths: &mut Vec<String>) {
     let inner = fields.as_object().into_iter().flatten().filter(|(key, _)| *key != ".");
     let mut is_leaf = true;

@@ -1,4 +1,4 @@
-//! Logs a user in by the program that the kubeconfig names, as for clusters of AWS, Google and Azure.
+//! Gets credentials from the kubeconfig's exec plugin, as used for AWS, Google Cloud and Azure clusters.
 
 use std::io;
 
@@ -10,12 +10,12 @@ use tokio::process::Command;
 
 use crate::failure::Failure;
 
-/// What a program has returned: a token, or a certificate with its key (PEM).
+/// The credentials returned by an exec plugin: a token, or a PEM certificate and key.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Credentials {
-    /// Empty if there is none.
+    /// The bearer token, or empty.
     pub token: String,
-    /// Empty if there is none.
+    /// The certificate and key, or empty.
     pub identity: (Vec<u8>, Vec<u8>),
 }
 
@@ -53,14 +53,14 @@ async fn ask(login: &Login, cluster: &OtherCluster) -> Result<Credentials, Failu
         Err(error) => return Err(failed(error.to_string())),
     };
     if !output.status.success() {
-        return Err(failed(format!("it ended with {}", output.status)));
+        return Err(failed(format!("the plugin failed with {}", output.status)));
     }
     read(&output.stdout).map_err(failed)
 }
 
-/// Reads what such a program prints: an `ExecCredential`.
+/// Parses the `ExecCredential` that an exec plugin prints.
 fn read(text: &[u8]) -> Result<Credentials, String> {
-    let value: Value = serde_json::from_slice(text).map_err(|error| format!("it printed no credentials: {error}"))?;
+    let value: Value = serde_json::from_slice(text).map_err(|error| format!("the plugin printed no credentials: {error}"))?;
     let field = |name: &str| value.pointer(&format!("/status/{name}")).and_then(Value::as_str).unwrap_or_default();
     let pem = |name: &str| field(name).as_bytes().to_vec();
     let found = Credentials {
@@ -68,7 +68,7 @@ fn read(text: &[u8]) -> Result<Credentials, String> {
         identity: (pem("clientCertificateData"), pem("clientKeyData")),
     };
     if found == Credentials::default() {
-        Err("it printed neither a token nor a certificate".to_owned())
+        Err("the plugin printed neither a token nor a certificate".to_owned())
     } else {
         Ok(found)
     }

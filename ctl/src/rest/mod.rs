@@ -1,8 +1,10 @@
-//! Clusters that are not Squall's. Their servers speak REST, and commands that read see them over a bridge: it takes this
-//! program's own requests and asks such a server. Nothing is ever written.
+//! Read-only access to external clusters, which are Kubernetes clusters other than Squall's.
 //!
-//! `server` sends the requests, as a user whom `login` may have to log in. `bridge` answers with `objects`. `history`
-//! has what such a cluster knows of its past.
+//! Commands reach such a cluster through an in-process bridge that translates Squall's gRPC requests into REST
+//! requests. Nothing is ever written.
+//!
+//! `server` sends the REST requests, with credentials from `login`. `bridge` implements the gRPC services using
+//! `objects`. `history` reconstructs what it can of an object's past.
 
 mod bridge;
 pub mod history;
@@ -26,25 +28,25 @@ use crate::failure::Failure;
 use bridge::Bridge;
 use server::Server;
 
-/// The largest message of the bridge, and what it may hold back.
+/// The maximum size of a bridge message, and the size of the bridge's buffer.
 const MESSAGE: usize = 256 << 20;
 const BUFFER: usize = 1 << 20;
 
-/// A cluster that is not reached as Squall's usually are.
+/// A client for a cluster that is not reached with Squall's usual certificates.
 pub struct Found {
     pub client: Client,
-    /// Whether it is one of Squall's all the same, and may be written.
+    /// Whether the cluster is a Squall cluster after all, and therefore writable.
     pub is_own: bool,
 }
 
-/// Returns a client of the cluster that a kubeconfig names, unless that is one of Squall's with the usual certificates.
+/// Returns a client for the kubeconfig's cluster, or `None` if it is a Squall cluster with the usual certificates.
 pub async fn client(config: &Kubeconfig) -> Result<Option<Found>, Failure> {
     let Some(cluster) = config.other_cluster()? else { return Ok(None) };
     let server = Server::of(&cluster).await?;
     match server.version().await {
         Ok(version) if version.contains("+squall") => return own(&cluster),
         Ok(_) => {}
-        // Nothing answers there. It may be one of Squall's clusters, whose client waits for it and says what to do.
+        // The server did not respond. It may be a Squall cluster, whose own client retries and gives a better error.
         Err(error)
             if error.is(Reason::InternalError)
                 && !error.status.message.contains("certificate")
@@ -55,13 +57,13 @@ pub async fn client(config: &Kubeconfig) -> Result<Option<Found>, Failure> {
         }
         Err(error) => return Err(Failure::error(error)),
     }
-    // Nobody connects to this address.
+    // This address is only a label; the client connects to the in-process bridge.
     let address = format!("http://{}", cluster.server.trim_start_matches("https://").trim_start_matches("http://"));
     Ok(Some(Found { client: Client::connect(&[address], over(Arc::new(Bridge::new(server))))?, is_own: false }))
 }
 
-/// Returns a client of one of Squall's clusters whose certificate names its address, as one that serves a test suite has.
-/// Accounts have tokens, and the usual client shows them.
+/// Returns a client for a Squall cluster whose certificate names its address, such as one that serves a test suite.
+/// Returns `None` for token authentication, which the usual client handles.
 fn own(cluster: &OtherCluster) -> Result<Option<Found>, Failure> {
     let (Trust::Authority(authority), (certificate, key)) = (&cluster.trust, &cluster.identity) else {
         return Ok(None);
@@ -79,7 +81,7 @@ fn own(cluster: &OtherCluster) -> Result<Option<Found>, Failure> {
     Ok(Some(Found { client: Client::connect(std::slice::from_ref(&cluster.server), connect)?, is_own: true }))
 }
 
-/// Connects to a bridge in this process.
+/// Returns a connector to an in-process bridge.
 fn over(bridge: Arc<Bridge>) -> Connect {
     Arc::new(move |endpoint| {
         let bridge = bridge.clone();
@@ -88,7 +90,7 @@ fn over(bridge: Arc<Bridge>) -> Connect {
             let objects = ObjectsServer::from_arc(bridge.clone()).max_encoding_message_size(MESSAGE);
             let access = AccessServer::from_arc(bridge.clone());
             let once = tokio_stream::once(Ok::<_, io::Error>(far));
-            // It ends with the connection.
+            // The server task ends when the connection closes.
             tokio::spawn(Service::builder().add_service(objects).add_service(access).serve_with_incoming(once));
             std::future::ready(Ok::<_, io::Error>(TokioIo::new(near)))
         })))

@@ -1,4 +1,4 @@
-//! Objects of such a cluster, in this program's form: its requests as paths, its answers as messages.
+//! Translates gRPC requests to REST paths, and REST responses to gRPC messages.
 
 use futures_util::StreamExt;
 use http_body_util::BodyExt;
@@ -16,17 +16,17 @@ use tonic::Status;
 
 use super::server::Server;
 
-/// The number of objects in a page.
+/// The default page size of a list.
 const PAGE: &str = "500";
-/// The longest event of a watch.
+/// The maximum size of a watch event.
 const EVENT: usize = 16 << 20;
 
-/// Converts an error for the bridge. Its details are what counts.
+/// Converts an error to a gRPC status. The client reads the details, not the code.
 pub fn status(error: Error) -> Status {
     Status::with_details(tonic::Code::Unknown, error.status.message.clone(), error.status.encode_to_vec().into())
 }
 
-/// Returns the path of a resource, with a query of what is not empty.
+/// Returns the path of a resource, with the non-empty query parameters.
 pub fn path(resource: &proto::Resource, query: &[(&str, &str)]) -> String {
     let proto::Resource { group, version, plural, namespace, name, subresource } = resource;
     let mut path = if group.is_empty() { format!("/api/{version}") } else { format!("/apis/{group}/{version}") };
@@ -53,9 +53,9 @@ fn escaped(text: &str) -> String {
     text.bytes().map(letter).collect()
 }
 
-/// Reads an object. Fields that only newer clusters have are left out.
+/// Decodes an object, ignoring fields that only newer clusters have.
 pub fn object(kind: Kind, mut json: Value) -> Result<Any, Error> {
-    // The items of a list do not say what they are.
+    // List items do not include `apiVersion` and `kind`.
     if let Some(fields) = json.as_object_mut() {
         fields.insert("apiVersion".to_owned(), kind.info().api_version().into());
         fields.insert("kind".to_owned(), kind.info().kind.into());
@@ -77,7 +77,7 @@ pub async fn list(server: &Server, kind: Kind, request: &proto::ListRequest) -> 
     ];
     let mut page = server.read(&path(&resource, &query)).await?;
     if !page.get("kind").and_then(Value::as_str).is_some_and(|kind| kind.ends_with("List")) {
-        return Err(Error::internal("the server answered with something else than a list"));
+        return Err(Error::internal("the server's response is not a list"));
     }
     let items = page.get_mut("items").map(Value::take);
     let items = if let Some(Value::Array(items)) = items { items } else { Vec::new() };
@@ -90,10 +90,10 @@ pub async fn list(server: &Server, kind: Kind, request: &proto::ListRequest) -> 
     })
 }
 
-/// The way to whoever watches.
+/// The channel to a watch client.
 pub type Watcher = mpsc::Sender<Result<proto::WatchReply, Status>>;
 
-/// Sends all that exists, if the request asks for it, and then every change until the server ends the watch.
+/// Sends the existing objects if the request asks for them, and then every change until the server ends the watch.
 pub async fn watch(
     server: &Server,
     kind: Kind,
@@ -126,13 +126,13 @@ pub async fn watch(
             }
         }
         if open.len() > EVENT {
-            return Err(Error::internal("an event of the watch is too long"));
+            return Err(Error::internal("a watch event is too large"));
         }
     }
     Ok(())
 }
 
-/// Sends all that exists, and returns its revision.
+/// Sends the existing objects, and returns the resource version of the list.
 async fn present(
     server: &Server,
     kind: Kind,
@@ -154,7 +154,7 @@ async fn present(
                 resource_version: page.resource_version.clone(),
                 initial_events_end: false,
             };
-            // Nobody watches any more: the next event says so too.
+            // If the watcher is gone, sending the next watch event detects it.
             watcher.send(Ok(added)).await.ok();
         }
         if page.continue_token.is_empty() {
@@ -171,7 +171,7 @@ async fn present(
     }
 }
 
-/// Reads a line of a watch.
+/// Parses one line of a watch stream.
 fn event(kind: Kind, line: &[u8]) -> Result<proto::WatchReply, Error> {
     let mut event: Value = serde_json::from_slice(line).map_err(|error| Error::internal(error.to_string()))?;
     let mut json = event.get_mut("object").map(Value::take).unwrap_or_default();

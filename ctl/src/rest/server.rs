@@ -1,4 +1,4 @@
-//! Requests to the server of such a cluster.
+//! Sends REST requests to an external cluster's apiserver.
 
 use std::sync::Arc;
 
@@ -23,10 +23,10 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use super::login::credentials;
 use crate::failure::Failure;
 
-/// The largest answer. Long lists come in pages.
+/// The maximum response size. Long lists are paginated.
 const ANSWER: usize = 128 << 20;
 
-/// The server of a cluster, and the user who asks it.
+/// An authenticated HTTP client for an apiserver.
 pub struct Server {
     client: Client<HttpsConnector<HttpConnector>, Empty<Bytes>>,
     address: String,
@@ -34,7 +34,7 @@ pub struct Server {
 }
 
 impl Server {
-    /// Logs the user in. Connects on first use.
+    /// Gets the user's credentials and creates the client. It connects on first use.
     pub async fn of(cluster: &OtherCluster) -> Result<Self, Failure> {
         let credentials = credentials(cluster).await?;
         let tls = tls(&cluster.trust, &credentials.identity).map_err(|error| Failure::error(format!("{error:#}")))?;
@@ -75,7 +75,7 @@ impl Server {
         serde_json::from_slice(&body.to_bytes()).map_err(|error| self.problem(&error.to_string()))
     }
 
-    /// Returns the answer at a path, once its head has come.
+    /// Sends a GET request, and returns the response as soon as its headers arrive.
     pub async fn open(&self, path: &str) -> Result<Response<Incoming>, Error> {
         let mut request = Request::get(format!("{}{path}", self.address))
             .header(ACCEPT, "application/json")
@@ -93,16 +93,16 @@ impl Server {
         let status: Value = serde_json::from_slice(&body.unwrap_or_default()).unwrap_or_default();
         let known = Reason::ALL.into_iter().find(|reason| status["reason"] == reason.as_str());
         let by_code = Reason::ALL.into_iter().find(|reason| reason.http() == i32::from(code.as_u16()));
-        let message = status["message"].as_str().map_or_else(|| format!("the server answered {code}"), str::to_owned);
+        let message = status["message"].as_str().map_or_else(|| format!("the server responded with {code}"), str::to_owned);
         Err(Error::new(known.or(by_code).unwrap_or(Reason::InternalError), message, None))
     }
 
-    fn problem(&self, problem: &str) -> Error {
-        Error::internal(format!("Unable to connect to the server {}: {problem}", self.address))
+    fn problem(&self, cause: &str) -> Error {
+        Error::internal(format!("Unable to connect to the server {}: {cause}", self.address))
     }
 }
 
-/// Returns an error with all that has caused it.
+/// Formats an error with its chain of causes.
 fn causes(error: &dyn std::error::Error) -> String {
     let mut texts = vec![error.to_string()];
     let mut source = error.source();

@@ -1,4 +1,4 @@
-//! Makes a process breakable, as its flags say.
+//! Enables fault injection for a process according to its flags.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ pub fn begin(flags: &FaultFlags) -> anyhow::Result<()> {
     begin_with(flags, process())
 }
 
-/// Like [`begin`], with another target than the process's own board.
+/// Like [`init`], but injects faults into `target` instead of the process's own registry.
 pub fn begin_with(flags: &FaultFlags, target: Arc<dyn Target>) -> anyhow::Result<()> {
     if let Some(name) = &flags.mutant {
         mutants::choose(name).map_err(anyhow::Error::msg)?;

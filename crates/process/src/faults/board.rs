@@ -1,4 +1,5 @@
-//! The active faults of this process. The board does not interpret them: each breakable component looks up its own.
+//! The active faults of this process. The registry does not interpret them: each component looks up the faults that
+//! apply to it.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
@@ -19,13 +20,13 @@ struct Entry {
 /// The active faults, by name.
 pub struct Board {
     entries: Mutex<BTreeMap<String, Entry>>,
-    /// The number of entries, so that a lookup in an empty board takes no lock.
+    /// The number of entries, so that a lookup in an empty registry takes no lock.
     in_force: AtomicUsize,
     /// Incremented with each change of the entries.
     news: watch::Sender<u64>,
 }
 
-/// The faults that apply to the current operation. The caller that applies them also counts them.
+/// The faults that apply to the current operation. The caller that applies them must also call [`Self::count`].
 #[derive(Debug, Clone)]
 pub struct Bite<T> {
     /// The combined value of all these faults.
@@ -42,7 +43,7 @@ impl<T> Bite<T> {
     }
 }
 
-/// Returns the board of this process.
+/// Returns the fault registry of this process.
 #[must_use]
 pub fn process() -> Arc<Board> {
     static BOARD: LazyLock<Arc<Board>> = LazyLock::new(|| {
@@ -103,7 +104,7 @@ impl Target for Board {
     fn inject(&self, fault: Fault) -> Result<(), String> {
         match fault.what {
             None | Some(What::Link(_)) => return Err("link faults must be injected into the link-proxy".to_owned()),
-            Some(What::Node(_)) => return Err("this process has no nodes that share it".to_owned()),
+            Some(What::Node(_)) => return Err("node faults can only be injected into a multi-node kubelet".to_owned()),
             Some(What::Disk(_) | What::Clock(_) | What::Watch(_)) => {}
         }
         let mut entries = self.entries();

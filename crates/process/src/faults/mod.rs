@@ -1,9 +1,12 @@
-//! Faults that are injected into a process on purpose, over gRPC on a Unix socket in its cluster's folder. A process
-//! that is started without such a socket cannot be broken.
+//! Fault injection into a process, over gRPC on a Unix socket in the cluster directory. A process that is started
+//! without this socket accepts no faults.
 //!
-//! `board` holds the active faults of this process; `clock`, `watches` and an apiserver's disk look them up. `switch`
-//! is the client and `service` the server of the protocol. By `taps`, somebody rules on single requests. `begin` makes a process breakable. `mutants` are protections
-//! that can be disabled, to check that their absence is detected.
+//! - `init` enables fault injection for a process.
+//! - `registry` holds the active faults of this process. `clock`, `watches` and the apiserver's disk look them up
+//!   there.
+//! - `client` and `service` are the two sides of the gRPC protocol.
+//! - `taps` let an external process intercept individual requests.
+//! - `mutants` disable safety mechanisms, to check that their absence is detected.
 
 mod begin;
 mod board;

@@ -1,16 +1,16 @@
-//! Mutants: protections that a debug build can disable, to check that a scenario detects their absence. A release build
-//! never disables one and rejects the request.
+//! Mutants: safety mechanisms that a debug build can disable, to check that a scenario detects their absence. A release
+//! build rejects any request to disable one.
 
 use std::sync::OnceLock;
 
-/// A protection that can be disabled. Each variant says what happens without it.
+/// A safety mechanism that can be disabled. Each variant describes the behavior without it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutant {
     /// A controller acts again before its cache contains its own last write.
     StaleReads,
     /// The apiserver accepts the writes of a deposed leader.
     NoFencing,
-    /// The apiserver accepts a conditional write whatever the current version is.
+    /// The apiserver accepts a conditional write regardless of the current version.
     NoConflicts,
     /// A pod gets requests before it is ready, and still gets them when it is no longer ready.
     NoReadiness,
@@ -18,7 +18,7 @@ pub enum Mutant {
     NoDraining,
     /// A write is acknowledged before it is on disk.
     NoSync,
-    /// A member answers reads from its local state without checking that it is up to date.
+    /// A member serves reads from its local state without checking that it is up to date.
     LocalReads,
     /// A kubelet does not remove the containers of deleted pods.
     KeepZombies,
@@ -30,23 +30,23 @@ pub enum Mutant {
     NoFloor,
     /// A connection to a service is not retried on another pod when the first one refuses it.
     OneBackend,
-    /// A StatefulSet removes a pod whose node is silent by force, and replaces it at once.
+    /// A StatefulSet force-deletes a pod on an unreachable node, and replaces it immediately.
     ForceAway,
     /// A StatefulSet replaces outdated pods without counting those that are missing.
     NoLimit,
     /// A StatefulSet creates each pod without waiting for those before it.
     NoOrder,
-    /// A Job counts pods again that its status has taken note of.
+    /// A Job counts pods again that its status has already recorded.
     CountAgain,
-    /// A Job lets its pods go before its status has taken note of them.
+    /// A Job removes its finalizer from pods before its status has recorded them.
     LetGo,
-    /// A CronJob starts a Job for its latest time, whether that has had one or not.
+    /// A CronJob starts a Job for its latest scheduled time, even if that time already had a Job.
     ForgetTimes,
     /// A DaemonSet creates a pod on a node before the old one is gone.
     TwoDaemons,
-    /// A DaemonSet does not look at nodes that come later.
+    /// A DaemonSet ignores nodes that are added later.
     ForgetNodes,
-    /// A volume is used on any node, whatever its access modes say.
+    /// A volume is used on any node, regardless of its access modes.
     ShareVolumes,
 }
 
@@ -110,7 +110,7 @@ impl Mutant {
         Self::ALL.into_iter().find(|mutant| mutant.as_str() == name)
     }
 
-    /// Whether this process runs without this protection; never in a release build.
+    /// Returns whether this process runs as this mutant. Always `false` in a release build.
     #[must_use]
     pub fn is_on(self) -> bool {
         cfg!(debug_assertions) && CHOSEN.get() == Some(&self)
@@ -134,7 +134,7 @@ pub fn find(name: &str) -> Result<Mutant, String> {
 pub fn choose(name: &str) -> Result<(), String> {
     let mutant = find(name)?;
     tracing::warn!(mutant = name, "running with a protection disabled");
-    CHOSEN.set(mutant).map_err(|_| "this process is a mutant already".to_owned())
+    CHOSEN.set(mutant).map_err(|_| "this process is already a mutant".to_owned())
 }
 
 #[cfg(test)]

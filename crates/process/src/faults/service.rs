@@ -17,7 +17,7 @@ use crate::faults::taps;
 
 /// A target of faults: a process, or the links of a cluster.
 pub trait Target: Send + Sync + 'static {
-    /// Activates a fault, replacing one of the same name. The error says why that is impossible.
+    /// Activates a fault, replacing any fault with the same name. The error explains why the fault is not supported.
     fn inject(&self, fault: Fault) -> Result<(), String>;
     /// Removes a fault and returns its receipt. `None` if there is no fault of this name.
     fn heal(&self, name: &str) -> Option<Receipt>;

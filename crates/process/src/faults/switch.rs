@@ -17,13 +17,13 @@ use tonic::{Code, Response, Status};
 
 use crate::faults::taps::{Askers, Orders, Steps};
 
-/// The timeout of a request; a process that does not answer in time is probably frozen.
+/// The request timeout. A process that does not respond in time is probably frozen.
 const LIMIT: Duration = Duration::from_secs(5);
 
 /// Why a request to a process failed.
 #[derive(Debug, thiserror::Error)]
 pub enum SwitchError {
-    /// No answer: the process has exited, is still starting, or is frozen.
+    /// No response: the process has exited, is still starting, or is frozen.
     #[error("{0}")]
     NoAnswer(String),
     /// The process has no such fault. It may have restarted, which removes all faults.
@@ -41,9 +41,9 @@ pub struct Switch {
 }
 
 impl Switch {
-    /// Creates a client for the process that listens on a socket in a folder.
+    /// Creates a client for the process that listens on `socket` in `dir`.
     pub fn of(folder: &Path, socket: &str) -> anyhow::Result<Self> {
-        // Goes through the folder's descriptor, because the path of a socket must be short.
+        // Connect through the directory's file descriptor, because socket paths have a length limit.
         let folder = File::open(folder).with_context(|| format!("opening {}", folder.display()))?;
         let (folder, socket) = (Arc::new(folder), socket.to_owned());
         // The address is a placeholder: the connector ignores it.
@@ -71,7 +71,8 @@ impl Switch {
         answered(asked)?.receipt.ok_or_else(|| SwitchError::Refused("the reply has no receipt".to_owned()))
     }
 
-    /// Taps the requests of some clients of an apiserver. It returns once their steps wait for rulings.
+    /// Taps the requests of some apiserver clients. Returns once the tap is active, so that their steps wait for
+    /// rulings.
     pub async fn tap(&self, askers: Askers) -> Result<(Orders, Steps), SwitchError> {
         let (orders, sent) = Orders::beginning_with(askers);
         let mut client = self.client.clone().max_decoding_message_size(usize::MAX);

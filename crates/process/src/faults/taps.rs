@@ -1,7 +1,8 @@
-//! Taps: somebody outside rules on each step of some clients' requests, and so learns of them, delays them or breaks them.
+//! Taps let an external process rule on each step of selected clients' requests, in order to observe, delay or fail
+//! them.
 //!
-//! The apiserver only asks and obeys. What to do, and the counting of requests across members, is up to whoever taps. When a
-//! tap's stream ends, all that waits for it goes on.
+//! The apiserver only reports steps and applies the rulings. The tapping process decides what to do, and counts
+//! requests across members. When a tap's stream ends, every waiting step continues.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -20,36 +21,36 @@ pub use squall_proto::squall::faults::v1::{Askers, Call, Sighting, Stage, Step};
 
 use crate::identity::Caller;
 
-/// The most messages that wait to be sent, each way.
+/// The maximum number of queued messages in each direction.
 const QUEUE: usize = 64;
 
-/// The steps of the tapped requests. They end with the apiserver.
+/// The steps of the tapped requests. The stream ends when the apiserver exits.
 pub type Steps = BoxStream<'static, Step>;
 
-/// The way to an apiserver for whoever taps it. The tap ends when the last clone is dropped.
+/// The tapping process's handle for sending rulings to an apiserver. The tap ends when the last clone is dropped.
 #[derive(Debug, Clone)]
 pub struct Orders(mpsc::Sender<TapOrder>);
 
 impl Orders {
-    /// Returns the way, and what is sent along it.
+    /// Returns the handle, and the stream of messages that it sends, starting with `filter`.
     pub(super) fn beginning_with(askers: Askers) -> (Self, impl Stream<Item = TapOrder>) {
         let (sender, receiver) = mpsc::channel(QUEUE);
         let first = tokio_stream::once(TapOrder { order: Some(Order::Askers(askers)) });
         (Self(sender), first.chain(ReceiverStream::new(receiver)))
     }
 
-    /// Lets a step go on, or gives a verdict on it.
+    /// Rules on a step. Without a verdict, the step continues normally.
     pub async fn rule(&self, step: u64, verdict: Option<Verdict>) {
         self.send(Order::Ruling(Ruling { step, verdict })).await;
     }
 
-    /// Makes each open watch ask whether it goes on.
+    /// Makes each open watch request a ruling on whether it continues.
     pub async fn prod(&self) {
         self.send(Order::Prod(true)).await;
     }
 
     async fn send(&self, order: Order) {
-        // Nothing waits in an apiserver that has ended.
+        // If the apiserver has exited, no step is waiting for the message.
         drop(self.0.send(TapOrder { order: Some(order) }).await);
     }
 }
@@ -58,14 +59,14 @@ impl Orders {
 struct Tap {
     askers: Askers,
     steps: mpsc::Sender<Result<Step, Status>>,
-    /// The steps that wait; `None` once the tap has ended.
+    /// The steps that are waiting for a ruling, or `None` after the tap has ended.
     waiting: Mutex<Option<HashMap<u64, oneshot::Sender<Option<Verdict>>>>>,
 }
 
 /// All taps in this process.
 struct Taps {
     open: Mutex<Vec<Arc<Tap>>>,
-    /// Whether there is any, so that a request takes no lock otherwise.
+    /// Whether any tap is open, so that requests take no lock otherwise.
     any: AtomicBool,
     prods: watch::Sender<()>,
     numbers: AtomicU64,
@@ -78,26 +79,26 @@ static TAPS: LazyLock<Taps> = LazyLock::new(|| Taps {
     numbers: AtomicU64::new(0),
 });
 
-/// Returns a number that no other request or step of this process has.
+/// Returns an ID that is unique among the requests and steps of this process.
 #[must_use]
 pub fn number() -> u64 {
     TAPS.numbers.fetch_add(1, Ordering::Relaxed)
 }
 
-/// Changes when open watches have to ask whether they go on.
+/// Returns a channel that signals when open watches must request a ruling.
 #[must_use]
 pub fn prods() -> watch::Receiver<()> {
     TAPS.prods.subscribe()
 }
 
-/// Whether somebody rules on the requests of a client.
+/// Returns whether any tap matches this client.
 #[must_use]
 pub fn is_tapped(caller: &Caller, agent: &str) -> bool {
     let fits = |tap: &Arc<Tap>| tap.fits(caller.user(), caller.groups(), agent);
     TAPS.any.load(Ordering::Acquire) && TAPS.open.lock().iter().any(fits)
 }
 
-/// Waits for the rulings on a step, one tap after the other, and returns the first verdict.
+/// Submits a step to each matching tap in turn, and returns the first verdict.
 pub async fn ask(step: Step) -> Option<Verdict> {
     let call = step.call.as_ref()?;
     let fitting = |tap: &&Arc<Tap>| tap.fits(&call.user, &call.groups, &call.agent);
@@ -113,7 +114,7 @@ pub async fn ask(step: Step) -> Option<Verdict> {
 /// Opens a tap.
 pub(super) async fn open(mut orders: Streaming<TapOrder>) -> Result<BoxStream<'static, Result<Step, Status>>, Status> {
     let Some(TapOrder { order: Some(Order::Askers(askers)) }) = orders.message().await? else {
-        return Err(Status::invalid_argument("the first order of a tap says whose requests it is for"));
+        return Err(Status::invalid_argument("the first message of a tap must select the clients to tap"));
     };
     let (steps, asked) = mpsc::channel(QUEUE);
     let tap = Arc::new(Tap { askers, steps, waiting: Mutex::new(Some(HashMap::new())) });
@@ -151,7 +152,7 @@ impl Tap {
         {
             let mut waiting = self.waiting.lock();
             let waiting = waiting.as_mut()?;
-            // Their clients have given up.
+            // Drop the steps whose requests were cancelled.
             waiting.retain(|_, sender| !sender.is_closed());
             waiting.insert(step.id, sender);
         }
@@ -161,7 +162,7 @@ impl Tap {
 
     fn obey(&self, ruling: Ruling) {
         if let Some(sender) = self.waiting.lock().as_mut().and_then(|waiting| waiting.remove(&ruling.step)) {
-            // Its client may have given up.
+            // The request may have been cancelled.
             sender.send(ruling.verdict).ok();
         }
     }

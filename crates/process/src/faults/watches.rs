@@ -1,4 +1,4 @@
-//! Faults of watches: they delay events, or hold them back until the fault is healed.
+//! Watch faults, which delay events or hold them back until the fault is healed.
 
 use std::time::{Duration, Instant};
 
@@ -22,7 +22,8 @@ fn concerns(fault: &WatchFault, kind: &str, object: &str) -> bool {
     is(&fault.kind, kind) && is(&fault.object, object)
 }
 
-/// Waits until the watches of this process may see an event about an object. Returns at once unless a fault delays it.
+/// Waits until an event about an object may be delivered to this process's watches. Returns immediately unless a fault
+/// delays it.
 pub fn may_see(kind: &'static str, namespace: &str, name: &str) -> impl Future<Output = ()> + Send + 'static {
     let object = if namespace.is_empty() { name.to_owned() } else { format!("{namespace}/{name}") };
     async move {
@@ -39,7 +40,7 @@ pub fn may_see(kind: &'static str, namespace: &str, name: &str) -> impl Future<O
             if left.is_zero() {
                 return;
             }
-            // The board lives as long as the process.
+            // The registry lives as long as the process, so the channel never closes.
             drop(tokio::time::timeout(left, news.changed()).await);
         }
     }

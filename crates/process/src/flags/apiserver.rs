@@ -26,11 +26,13 @@ pub struct ApiserverFlags {
     #[arg(long, value_name = "ADDRESS")]
     pub listen: SocketAddr,
 
-    /// Also listen on this address, which all apiservers of this machine share: any that lives answers there
+    /// Also listen on this address, which is shared by all apiservers on this machine
+    ///
+    /// Any running apiserver serves requests on the shared address.
     #[arg(long, value_name = "ADDRESS", requires = "handover")]
     pub shared_listen: Option<SocketAddr>,
 
-    /// Socket over which apiservers pass the shared address on to each other
+    /// Unix socket over which the apiservers hand over the shared listener
     #[arg(long, value_name = "SOCKET", requires = "shared_listen")]
     pub handover: Option<PathBuf>,
 
@@ -38,15 +40,17 @@ pub struct ApiserverFlags {
     #[arg(long, value_name = "DIR")]
     pub data_dir: PathBuf,
 
-    /// Member of a new group to found if there is no data yet: 1=https://127.0.0.1:6443; repeat for each member
+    /// Initial member of a new Raft group, like 1=https://127.0.0.1:6443; repeat for each member
+    ///
+    /// Used only if the data directory is empty.
     #[arg(long, value_name = "ID=URL")]
     pub founder: Vec<Founder>,
 
-    /// Wait to be added to a group, if there is no data yet
+    /// Wait to be added to an existing Raft group if the data directory is empty
     #[arg(long, conflicts_with = "founder")]
     pub join: bool,
 
-    /// Connect to other members through links, at this port of their addresses
+    /// Reach other members through link proxies that listen on this port of their addresses
     #[arg(long, value_name = "PORT")]
     pub link_port: Option<u16>,
 
@@ -54,7 +58,7 @@ pub struct ApiserverFlags {
     #[arg(long, value_name = "ADDRESS")]
     pub gateway: Option<SocketAddr>,
 
-    /// The flags that make the process breakable.
+    /// The fault injection flags.
     #[command(flatten)]
     pub faults: FaultFlags,
 
@@ -62,7 +66,7 @@ pub struct ApiserverFlags {
     #[arg(long, value_name = "CIDR", default_value = "127.64.0.0/20")]
     pub service_cidr: Cidr,
 
-    /// Interval at which the Raft leader repeats a heartbeat that has no answer, in milliseconds [default: 100]
+    /// Milliseconds after which the Raft leader repeats an unacknowledged heartbeat [default: 100]
     #[arg(long)]
     pub heartbeat_ms: Option<u64>,
 
@@ -70,27 +74,27 @@ pub struct ApiserverFlags {
     #[arg(long)]
     pub election_ms: Option<u64>,
 
-    /// Keep so many MiB of the journal: every change with its author; 0 for none
+    /// Maximum size in MiB of the journal, which records every change and its author; 0 disables it
     #[arg(long, value_name = "MIB", default_value_t = 1024)]
     pub journal_mib: u64,
 
-    /// Refuse every write: the data is that of a journal, for looking at
+    /// Reject all writes; used to serve a replayed journal
     #[arg(long)]
     pub read_only: bool,
 
-    /// Private key that signs the tokens of service accounts, as PKCS #8 in PEM; the same for all members
+    /// Private key for signing service account tokens (PKCS #8 PEM); must be the same for all members
     #[arg(long, value_name = "FILE")]
     pub service_account_key: Option<PathBuf>,
 
-    /// Also listen on this address, for a test suite with certificates of its own
+    /// Also listen on this address, for a test suite that uses its own certificates
     #[arg(long, value_name = "ADDRESS", requires = "suite_certs")]
     pub suite_listen: Option<SocketAddr>,
 
-    /// The suite's certificates: server.crt and server.key, and the CA of its clients in ca.crt
+    /// Directory with the test suite's server.crt, server.key and client CA (ca.crt)
     #[arg(long, value_name = "DIR", requires = "suite_listen")]
     pub suite_certs: Option<PathBuf>,
 
-    /// Create no more than Kubernetes' apiserver does alone: namespaces get no accounts, and pods need none
+    /// Behave like a standalone kube-apiserver: do not create or require default service accounts
     #[arg(long)]
     pub bare: bool,
 
@@ -100,7 +104,7 @@ pub struct ApiserverFlags {
 }
 
 impl ApiserverFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self {

@@ -18,7 +18,7 @@ impl Cidr {
         self.base
     }
 
-    /// Returns the number of bits in which the addresses of the range differ, 0 to 31.
+    /// Returns the number of host bits, from 0 to 31.
     #[must_use]
     pub fn bits(self) -> u32 {
         self.bits
@@ -29,7 +29,7 @@ impl FromStr for Cidr {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
-        let invalid = || format!("invalid address range {text:?}; write it like 127.64.0.0/20");
+        let invalid = || format!("invalid address range {text:?}: expected a CIDR like 127.64.0.0/20");
         let (base, prefix) = text.split_once('/').ok_or_else(invalid)?;
         let base: Ipv4Addr = base.parse().map_err(|_| invalid())?;
         let bits = prefix.parse().ok().and_then(|prefix| 32u32.checked_sub(prefix)).filter(|bits| *bits < 32);

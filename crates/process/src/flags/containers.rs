@@ -1,4 +1,4 @@
-//! The flags about containers: which images there are, and how services reach them.
+//! The container flags: the available images, and how Services connect to pods.
 
 use std::path::PathBuf;
 
@@ -10,43 +10,43 @@ use crate::flags::words::Words;
 /// How a node runs its containers.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct ContainerFlags {
-    /// Image catalogue to use in addition to the built-in images
+    /// Image catalog to use in addition to the built-in images
     #[arg(long, value_name = "FILE")]
     pub images: Option<PathBuf>,
 
-    /// Pull no image that the catalogue does not have
+    /// Fail to pull images that are not in the catalog
     #[arg(long)]
     pub strict_images: bool,
 
-    /// Try another pod of a service when one refuses a connection. kube-proxy does not
+    /// Retry another pod of a Service when a connection is refused (kube-proxy does not)
     #[arg(long)]
     pub retry_backends: bool,
 
-    /// File to note each connection to a service in that its pod did not answer
+    /// File in which to record each Service connection that got no response from its pod
     #[arg(long, value_name = "FILE")]
     pub losses: Option<PathBuf>,
 
-    /// How to run the programs of process images
-    #[arg(long, value_name = "HOW", value_enum, default_value_t)]
+    /// How to run process images
+    #[arg(long, value_name = "MODE", value_enum, default_value_t)]
     pub process_images: ProcessImages,
 
-    /// Folder that relative paths of process images begin in
-    #[arg(long, value_name = "DIR")]
+    /// Base directory for the relative paths of process images
+    #[arg(long = "program-folder", value_name = "DIR")]
     pub program_folder: Option<PathBuf>,
 }
 
-/// How the programs of process images run.
+/// How process images are isolated from the host.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ProcessImages {
-    /// In namespaces where Linux allows them, and else under Landlock
+    /// Use Linux namespaces if available, and fall back to Landlock
     #[default]
     Auto,
-    /// In namespaces of their own, or not at all
+    /// Require Linux namespaces
     Isolated,
-    /// As plain processes, with all of your rights
+    /// Run unconfined, with all of your privileges
     Plain,
-    /// Not at all
+    /// Do not run process images
     Off,
 }
 
@@ -62,7 +62,7 @@ impl ProcessImages {
 }
 
 impl ContainerFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { images, strict_images, retry_backends, losses, process_images, program_folder } = self;
@@ -77,7 +77,7 @@ impl ContainerFlags {
 }
 
 #[cfg(test)]
-/// Every flag, with a value.
+/// Returns test flags with every field set.
 pub fn example() -> ContainerFlags {
     ContainerFlags {
         images: Some("my images.yaml".into()),

@@ -7,13 +7,13 @@ use crate::flags::timing::TimingProfile;
 use crate::flags::tls::TlsFlags;
 use crate::flags::words::Words;
 
-/// The Lease by which controller-managers elect their leader, unless a flag names another.
+/// The default name of the Lease for controller-manager leader election.
 pub const LEASE: &str = "kube-controller-manager";
 
 /// The flags of a controller-manager.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ControllerManagerFlags {
-    /// Name of this process, also its identity in leader election: controller-manager-0
+    /// Name of this process and its identity in leader election, like controller-manager-0
     #[arg(long = crate::flags::NAME)]
     pub name: String,
 
@@ -21,15 +21,15 @@ pub struct ControllerManagerFlags {
     #[arg(long, value_name = "URL", required = true)]
     pub apiserver: Vec<String>,
 
-    /// Set of timing constants
+    /// Timing profile
     #[arg(long, value_enum, default_value_t)]
     pub timing: TimingProfile,
 
-    /// Controllers to run: names, "*" for all, "-NAME" for all but one
+    /// Controllers to run: "*" enables all, "NAME" enables one, "-NAME" disables one
     #[arg(long, value_name = "NAMES", value_delimiter = ',', allow_hyphen_values = true, default_value = "*")]
     pub controllers: Vec<String>,
 
-    /// Name of the Lease by which the leader is elected
+    /// Name of the Lease for leader election
     #[arg(long, value_name = "NAME", default_value = LEASE)]
     pub leader_elect_resource_name: String,
 
@@ -37,7 +37,7 @@ pub struct ControllerManagerFlags {
     #[arg(long, value_name = "PORT")]
     pub link_port: Option<u16>,
 
-    /// The flags that make the process breakable.
+    /// The fault injection flags.
     #[command(flatten)]
     pub faults: FaultFlags,
 
@@ -47,7 +47,7 @@ pub struct ControllerManagerFlags {
 }
 
 impl ControllerManagerFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { name, apiserver, timing, controllers, leader_elect_resource_name, link_port, faults, tls } = self;

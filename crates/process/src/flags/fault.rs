@@ -1,4 +1,4 @@
-//! The flags that make a process breakable.
+//! The fault injection flags of a process.
 
 use std::path::PathBuf;
 
@@ -9,17 +9,17 @@ use crate::flags::words::Words;
 /// The flags for fault injection and mutants.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct FaultFlags {
-    /// Accept faults for this process on this Unix socket
+    /// Accept fault injection requests on this Unix socket
     #[arg(long, value_name = "FILE")]
     pub faults: Option<PathBuf>,
 
-    /// Disable this protection, to check that its absence is detected
+    /// Disable this safety mechanism to verify that the checks detect its absence
     #[arg(long, value_name = "NAME", hide = true)]
     pub mutant: Option<String>,
 }
 
 impl FaultFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { faults, mutant } = self;

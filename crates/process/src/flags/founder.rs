@@ -1,14 +1,14 @@
-//! The founders of a Raft group.
+//! The founders of a Raft group: its initial members.
 
 use std::fmt::{self, Display};
 use std::str::FromStr;
 
-/// A member that founds a group: `1=https://127.0.0.1:6443`.
+/// An initial member of a Raft group, written as `1=https://127.0.0.1:6443`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Founder {
-    /// Its Raft ID.
+    /// The member's Raft ID.
     pub id: u64,
-    /// Its URL.
+    /// The member's URL.
     pub url: String,
 }
 
@@ -27,7 +27,7 @@ impl Display for Founder {
     }
 }
 
-/// Returns the words for `--founder`.
+/// Returns the values for `--founder`.
 pub(crate) fn words(founders: &[Founder]) -> Vec<String> {
     founders.iter().map(ToString::to_string).collect()
 }

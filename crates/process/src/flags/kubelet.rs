@@ -12,9 +12,9 @@ use crate::flags::timing::TimingProfile;
 use crate::flags::tls::TlsFlags;
 use crate::flags::words::Words;
 
-/// The flag with the name of a kubelet's node.
+/// The flag that carries the name of a kubelet's node.
 pub const NODE: &str = "node";
-/// The flag with the numbers of the nodes that share a process.
+/// The flag that carries the node range of a multi-node kubelet.
 pub const NODES: &str = "nodes";
 
 /// The flags of `kubelet-sim agent`.
@@ -24,11 +24,13 @@ pub struct KubeletFlags {
     #[arg(long = NODE, required_unless_present = NODES, requires = "runtime")]
     pub node: Option<String>,
 
-    /// Have many nodes, and their runtimes, in this process: 0..5000 for node-0 to node-4999
+    /// Run a range of nodes and their runtimes in this process, like 0..5000 for node-0 to node-4999
     #[arg(long = NODES, value_name = "FROM..TO", conflicts_with_all = [NODE, "runtime"])]
     pub nodes: Option<NodeRange>,
 
-    /// Address range of the node and its pods; the first address is the node's. Those of further nodes follow
+    /// Address range of the node and its pods
+    ///
+    /// The node uses the first address. With --nodes, each further node uses the next range.
     #[arg(long, value_name = "CIDR")]
     pub pod_cidr: Cidr,
 
@@ -36,11 +38,11 @@ pub struct KubeletFlags {
     #[arg(long, value_name = "FILE")]
     pub runtime: Option<PathBuf>,
 
-    /// The flags about the containers of many nodes. A runtime has its own.
+    /// The container flags of a multi-node kubelet. A standalone runtime takes them directly.
     #[command(flatten)]
     pub containers: ContainerFlags,
 
-    /// Take an endpoint away up to a second of the cluster's time late, as kube-proxy may
+    /// Delay endpoint removal by up to one second of cluster time, as kube-proxy may
     #[arg(long)]
     pub late_services: bool,
 
@@ -48,7 +50,7 @@ pub struct KubeletFlags {
     #[arg(long, value_name = "URL", required = true)]
     pub apiserver: Vec<String>,
 
-    /// Set of timing constants
+    /// Timing profile
     #[arg(long, value_enum, default_value_t)]
     pub timing: TimingProfile,
 
@@ -56,7 +58,7 @@ pub struct KubeletFlags {
     #[arg(long, value_name = "PORT")]
     pub link_port: Option<u16>,
 
-    /// The flags that make the process breakable.
+    /// The fault injection flags.
     #[command(flatten)]
     pub faults: FaultFlags,
 
@@ -66,7 +68,7 @@ pub struct KubeletFlags {
 }
 
 impl KubeletFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self {

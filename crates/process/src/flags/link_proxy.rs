@@ -1,4 +1,4 @@
-//! The flags of the process that carries links.
+//! The flags of the link proxy, which forwards traffic between members.
 
 use std::path::PathBuf;
 
@@ -9,17 +9,17 @@ use crate::flags::words::Words;
 /// The flags of `link-proxy`.
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct LinkProxyFlags {
-    /// Name of this process: links-0
+    /// Name of this process, like links-0
     #[arg(long = crate::flags::NAME)]
     pub name: String,
 
-    /// Unix socket to listen on for faults
+    /// Accept fault injection requests on this Unix socket
     #[arg(long, value_name = "FILE")]
     pub faults: PathBuf,
 }
 
 impl LinkProxyFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { name, faults } = self;

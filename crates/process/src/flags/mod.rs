@@ -1,9 +1,9 @@
-//! The flags of every server. A server parses its struct with clap; a launcher builds the same struct and calls
-//! `to_args`. So a flag that a launcher misspells does not compile.
+//! The command-line flags of every server.
 //!
-//! The output that a launcher reads stands here too, as a struct.
+//! A server parses its flags struct with clap. A launcher builds the same struct and calls `to_args`, so a misspelled
+//! flag is a compile error. Server output that a launcher parses is also defined here.
 //!
-//! `to_args` takes its struct apart, so that it cannot forget a new flag. A test reads each command line back.
+//! Each `to_args` destructures its struct, so a new flag cannot be forgotten. A round-trip test covers each struct.
 
 mod apiserver;
 mod cidr;
@@ -41,5 +41,5 @@ pub use timing::TimingProfile;
 pub use tls::TlsFlags;
 pub use words::{Words, long};
 
-/// The flag with a member's own name.
+/// The flag that carries a member's name.
 pub const NAME: &str = "name";

@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::ops::Range;
 use std::str::FromStr;
 
-/// Nodes by their numbers: `0..5000` are `node-0` to `node-4999`.
+/// A range of node indexes: `0..5000` means `node-0` to `node-4999`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeRange(pub Range<usize>);
 
@@ -14,7 +14,7 @@ impl FromStr for NodeRange {
     fn from_str(text: &str) -> Result<Self, String> {
         let parsed = text.split_once("..").and_then(|(from, to)| Some(from.parse().ok()?..to.parse().ok()?));
         let range = parsed.filter(|range: &Range<usize>| !range.is_empty());
-        range.map(Self).ok_or_else(|| format!("{text:?} is no range of nodes; write it like 0..5000"))
+        range.map(Self).ok_or_else(|| format!("invalid node range {text:?}: expected FROM..TO, like 0..5000"))
     }
 }
 

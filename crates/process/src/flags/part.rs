@@ -1,14 +1,14 @@
-//! The parts of a cluster that programs of others can replace.
+//! The cluster components that can be replaced by external programs.
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 
-/// A part that a cluster can be made without.
+/// A component that can be left out of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Part {
-    /// The controllers of Kubernetes' controller manager: kube-controller-manager can take their place
+    /// The built-in controllers, which kube-controller-manager can replace
     Controllers,
-    /// The scheduler: kube-scheduler can take its place
+    /// The built-in scheduler, which kube-scheduler can replace
     Scheduler,
 }

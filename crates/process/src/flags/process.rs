@@ -4,7 +4,7 @@ use clap::Args;
 
 use crate::flags::words::Words;
 
-/// Logs, the end, and threads of a process.
+/// The logging, shutdown and threading flags of a process.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Args)]
 pub struct ProcessFlags {
     /// Log filter: a level, or `module=level` pairs separated by commas [default: info,openraft=warn]
@@ -21,7 +21,7 @@ pub struct ProcessFlags {
 }
 
 impl ProcessFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { log, end_with_stdin, worker_threads } = self;

@@ -27,7 +27,7 @@ pub struct RestoreFlags {
 }
 
 impl RestoreFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { file, id, data_dir, founder } = self;
@@ -35,7 +35,7 @@ impl RestoreFlags {
             .flag("id", id.to_string())
             .flag("data-dir", data_dir)
             .repeated("founder", founder::words(founder))
-            // A file may begin with a dash.
+            // The file name may start with a dash.
             .word("--")
             .word(file)
     }

@@ -9,7 +9,7 @@ use crate::flags::containers::ContainerFlags;
 use crate::flags::fault::FaultFlags;
 use crate::flags::words::Words;
 
-/// The flag with a runtime's own socket.
+/// The flag that carries a runtime's socket path.
 pub const SOCKET: &str = "socket";
 
 /// The flags of `kubelet-sim runtime`.
@@ -23,17 +23,17 @@ pub struct RuntimeFlags {
     #[arg(long, value_name = "ADDRESS")]
     pub gateway: Option<SocketAddr>,
 
-    /// The flags about containers.
+    /// The container flags.
     #[command(flatten)]
     pub containers: ContainerFlags,
 
-    /// The flags that make the process breakable.
+    /// The fault injection flags.
     #[command(flatten)]
     pub faults: FaultFlags,
 }
 
 impl RuntimeFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { socket, gateway, containers, faults } = self;

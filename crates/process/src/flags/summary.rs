@@ -8,12 +8,12 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct SnapshotSummary {
-    /// The store's revision when it was taken.
+    /// The store's revision when the snapshot was taken.
     pub revision: u64,
     /// The checksum of the state, as members report it.
     pub state_hash: u64,
-    /// Number of objects, including internal ones such as the claims on service addresses.
+    /// The number of objects, including internal objects such as Service IP allocations.
     pub objects: u64,
-    /// The URLs of the apiservers of the cluster that it was taken from, by Raft ID.
+    /// The apiserver URLs of the source cluster, by Raft ID.
     pub members: BTreeMap<u64, String>,
 }

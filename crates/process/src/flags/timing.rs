@@ -1,4 +1,4 @@
-//! The sets of timing constants.
+//! Timing profiles.
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, ValueEnum, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum TimingProfile {
-    /// Kubernetes' constants divided by ten, with the same ratios
+    /// The Kubernetes default intervals and timeouts, divided by ten
     #[default]
     Fast,
-    /// Kubernetes' constants
+    /// The Kubernetes default intervals and timeouts
     K8s,
 }
 

@@ -23,7 +23,7 @@ pub struct TlsFlags {
 }
 
 impl TlsFlags {
-    /// Returns the flags on a command line.
+    /// Converts the flags to command-line arguments.
     #[must_use]
     pub fn to_args(&self) -> Words {
         let Self { ca, cert, key } = self;

@@ -1,12 +1,12 @@
-//! The words of a command line.
+//! A builder for command-line arguments.
 
 use std::ffi::OsString;
 
-/// The words of a command line, without the program.
+/// The arguments of a command line, without the binary name.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Words(Vec<OsString>);
 
-/// Returns a flag as it stands on the command line: `--name`.
+/// Returns the long form of a flag: `--name`.
 #[must_use]
 pub fn long(name: &str) -> String {
     format!("--{name}")
@@ -42,14 +42,14 @@ impl Words {
         self
     }
 
-    /// Adds a word that is not a flag.
+    /// Adds a positional argument.
     #[must_use]
     pub fn word(mut self, word: impl Into<OsString>) -> Self {
         self.0.push(word.into());
         self
     }
 
-    /// Adds the words of another part.
+    /// Appends the arguments of `other`.
     #[must_use]
     pub fn and(mut self, other: Self) -> Self {
         self.0.extend(other.0);
@@ -66,7 +66,7 @@ impl IntoIterator for Words {
     }
 }
 
-/// Reads the words back as clap does in the server. Only for tests.
+/// Parses `args` with clap, as the server does. Only for tests.
 #[cfg(test)]
 pub fn read_back<F: clap::Args + clap::FromArgMatches>(words: Words) -> F {
     let command = F::augment_args(clap::Command::new("server"));

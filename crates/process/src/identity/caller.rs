@@ -15,20 +15,20 @@ pub const MEMBER: &str = "kube-apiserver";
 /// The group of kubelets.
 pub const NODES: &str = "system:nodes";
 const NODE_PREFIX: &str = "system:node:";
-/// The group of the processes that have many nodes.
+/// The group of multi-node kubelets.
 const CROWDS: &str = "system:node-crowds";
-/// Begins the user name of such a process. The numbers of its nodes follow: `0..5000`, without the last.
+/// The prefix of a multi-node kubelet's user name. It is followed by the half-open range of its nodes, like `0..5000`.
 const CROWD_PREFIX: &str = "system:node-crowd:";
 
 /// The caller of a request. Clones share the names.
 #[derive(Debug, Clone)]
 pub struct Caller {
     inner: Arc<Names>,
-    /// Set when an anonymous caller shows by a token who it is. Its connection may then stay.
+    /// Set when an anonymous connection authenticates with a token, which exempts it from the anonymous limits.
     shown: Arc<AtomicBool>,
 }
 
-/// Two callers are the same if their names are.
+/// Two callers are equal if their user, UID and groups are equal.
 impl PartialEq for Caller {
     fn eq(&self, other: &Self) -> bool {
         self.inner == other.inner
@@ -57,19 +57,19 @@ impl Caller {
         Self { inner: Arc::new(names), shown: Arc::default() }
     }
 
-    /// Returns the same caller with a uid, which tells it from an earlier one of its name.
+    /// Returns the same caller with a UID, which distinguishes it from an earlier account with the same name.
     #[must_use]
     pub fn with_uid(&self, uid: &str) -> Self {
         let names = Names { uid: uid.to_owned(), ..Names::clone(&self.inner) };
         Self { inner: Arc::new(names), shown: self.shown.clone() }
     }
 
-    /// Notes that the anonymous caller of a connection has shown by a token who it is.
+    /// Records that the anonymous caller of a connection has authenticated with a token.
     pub fn has_shown_itself(&self) {
         self.shown.store(true, Ordering::Relaxed);
     }
 
-    /// Whether it has.
+    /// Returns whether the connection has authenticated with a token.
     #[must_use]
     pub fn is_shown(&self) -> bool {
         self.shown.load(Ordering::Relaxed)
@@ -82,7 +82,7 @@ impl Caller {
         Self::of(user, groups)
     }
 
-    /// Creates the caller that a request stands in for. Kubernetes: the anonymous user is not authenticated.
+    /// Creates an impersonated caller. As in Kubernetes, the anonymous user does not count as authenticated.
     #[must_use]
     pub fn impersonated(user: &str, groups: &[&str]) -> Self {
         if user != ANONYMOUS {
@@ -92,7 +92,7 @@ impl Caller {
         Self::of(user, groups)
     }
 
-    /// Creates the caller that a review asks about: in these groups, and in no others.
+    /// Creates the subject of an access review, with exactly these groups.
     #[must_use]
     pub fn reviewed(user: &str, groups: &[String]) -> Self {
         Self::of(user, groups.to_vec())
@@ -105,13 +105,13 @@ impl Caller {
         Self::of(ANONYMOUS, groups)
     }
 
-    /// Creates the caller for the server itself, and for clients that it trusts like itself.
+    /// Creates the caller for the server itself, and for clients that it trusts equally.
     #[must_use]
     pub fn server() -> Self {
         Self::new("system:apiserver", &[MASTERS])
     }
 
-    /// Creates the caller for another member of an apiserver's group.
+    /// Creates the caller for another member of the apiserver's Raft group.
     #[must_use]
     pub fn member() -> Self {
         Self::new(MEMBER, &[MASTERS])
@@ -161,25 +161,25 @@ impl Caller {
         self.is_in(MASTERS)
     }
 
-    /// Whether the caller is a member of an apiserver's group. An administrator is not.
+    /// Returns whether the caller is a member of the Raft group. An administrator is not.
     #[must_use]
     pub fn is_member(&self) -> bool {
         self.is_master() && self.user() == MEMBER
     }
 
-    /// Whether the caller is a process with many nodes. It stands in for each of them.
+    /// Returns whether the caller is a multi-node kubelet, which acts for each of its nodes.
     #[must_use]
     pub fn is_crowd(&self) -> bool {
         self.is_in(CROWDS)
     }
 
-    /// Whether a user is the kubelet of one of the caller's nodes (`system:node:node-17`).
+    /// Returns whether `user` is the kubelet of one of the caller's nodes, like `system:node:node-17`.
     #[must_use]
     pub fn stands_in_for(&self, user: &str) -> bool {
         let has_node = || {
             let (from, to) = self.user().strip_prefix(CROWD_PREFIX)?.split_once("..")?;
             let number = user.strip_prefix(NODE_PREFIX)?.strip_prefix("node-")?;
-            // "node-007" is another node than "node-7".
+            // "node-007" is a different node from "node-7".
             let index: usize = number.parse().ok().filter(|index: &usize| index.to_string() == number)?;
             Some((from.parse::<usize>().ok()?..to.parse().ok()?).contains(&index))
         };

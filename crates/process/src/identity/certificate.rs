@@ -1,28 +1,28 @@
-//! Reads the owner of a certificate and the time for which it is valid. The TLS layer verifies the rest.
+//! Reads the subject and validity period of a certificate. The TLS layer verifies everything else.
 
 use jiff::Timestamp;
 use yasna::models::TaggedDerValue;
 use yasna::{ASN1Result, BERReader, BERReaderSeq, Tag};
 
-/// The object identifiers of the parts of a name that count (X.520).
+/// The X.520 object identifiers of the name attributes that are used.
 const COMMON_NAME: [u64; 4] = [2, 5, 4, 3];
 const ORGANIZATION: [u64; 4] = [2, 5, 4, 10];
 /// The tags of UTF8String, NumericString, PrintableString, IA5String and VisibleString.
 const TEXTS: [u64; 5] = [12, 18, 19, 22, 26];
 
-/// The tag of a time whose year has two digits, those of 1950 to 2049.
+/// The tag of UTCTime, whose two-digit year covers 1950 to 2049.
 const SHORT_TIME: u64 = 23;
 
-/// The names of a certificate's owner, in their order.
+/// The subject of a certificate, with its attributes in order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Subject {
-    /// The common names: the first is the user's. `None` is one that is no text.
+    /// The common names, of which the first is the user name. `None` is a name that is not a string.
     pub common_names: Vec<Option<String>>,
     /// The organizations: the user's groups.
     pub organizations: Vec<String>,
 }
 
-/// Reads the subject of a certificate in DER. `None` if it is no certificate.
+/// Reads the subject of a DER certificate. Returns `None` if the certificate is malformed.
 pub fn subject(der: &[u8]) -> Option<Subject> {
     let certificate = |reader: BERReader<'_, '_>| {
         reader.read_sequence(|parts| {
@@ -34,14 +34,14 @@ pub fn subject(der: &[u8]) -> Option<Subject> {
     yasna::parse_der(der, certificate).ok()
 }
 
-/// Whether a certificate in DER is valid at a second since 1970.
+/// Returns whether a DER certificate is valid at a Unix time in seconds.
 #[must_use]
 pub fn is_valid_at(der: &[u8], second: u64) -> bool {
     let validity = |reader: BERReader<'_, '_>| {
         reader.read_sequence(|parts| {
             let times = parts.next().read_sequence(|parts| {
                 parts.read_optional(|version| version.read_tagged(Tag::context(0), |number| number.read_der()))?;
-                // The serial number, the algorithm and the issuer.
+                // Skip the serial number, the algorithm and the issuer.
                 for _ in 0..3 {
                     parts.next().read_der()?;
                 }
@@ -62,7 +62,7 @@ pub fn is_valid_at(der: &[u8], second: u64) -> bool {
     digits(&from) <= now && now <= digits(&until)
 }
 
-/// A time as digits that sort: `20261221203000Z`.
+/// Formats a time with a four-digit year so that it sorts as text, like `20261221203000Z`.
 fn digits(time: &TaggedDerValue) -> String {
     let text = String::from_utf8_lossy(time.value());
     match text.get(..2) {
@@ -71,7 +71,7 @@ fn digits(time: &TaggedDerValue) -> String {
     }
 }
 
-/// Reads the part that is signed: version, serial number, algorithm, issuer, validity, subject, and what follows.
+/// Reads the subject from the TBSCertificate. It follows the version, serial number, algorithm, issuer and validity.
 fn signed(parts: &mut BERReaderSeq<'_, '_>) -> ASN1Result<Subject> {
     parts.read_optional(|version| version.read_tagged(Tag::context(0), |number| number.read_der()))?;
     for _ in 0..4 {

@@ -25,18 +25,18 @@ const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(10);
 const ACCEPT_PAUSE: Duration = Duration::from_millis(20);
 /// The timeout for the start of a client's first request.
 const FIRST_REQUEST_PATIENCE: Duration = Duration::from_secs(10);
-/// How long an anonymous caller may keep a connection. Callers that stay identify themselves, if only by a token.
+/// How long an anonymous caller may keep a connection open. Long-lived callers authenticate, at least with a token.
 const ANONYMOUS_PATIENCE: Duration = Duration::from_secs(120);
 /// The number of bytes that reveal the client's protocol: the preface of HTTP/2, or a request of HTTP/1.
 const PREFACE_BYTES: usize = 24;
-/// Handshakes that were given up and are not gone yet.
+/// The extra capacity for handshakes that were evicted but have not finished yet.
 const ENDING: usize = 64;
 
 /// An encrypted connection and its caller.
 pub struct Connection {
     stream: Awaited<TlsStream<TcpStream>>,
     caller: Caller,
-    /// Resolves when the connection has to end.
+    /// Completes when the connection must be closed.
     end: Option<Pin<Box<dyn Future<Output = ()> + Send>>>,
     _place: Place,
 }
@@ -54,22 +54,22 @@ pub fn accepted(listener: TcpListener) -> impl Stream<Item = io::Result<TcpStrea
     stream::unfold(listener, async |listener| {
         let accepted = listener.accept().await;
         if accepted.is_err() {
-            // Most likely out of file descriptors: an immediate retry would only keep the processor busy.
+            // The likely cause is running out of file descriptors, and an immediate retry would only spin the CPU.
             tokio::time::sleep(ACCEPT_PAUSE).await;
         }
         Some((accepted.map(|(stream, _)| stream), listener))
     })
 }
 
-/// Performs the handshakes of accepted connections. A slow or failed handshake does not delay other clients: when too many
-/// are under way, the oldest one is given up.
+/// Performs the TLS handshakes of accepted connections. A slow or failed handshake does not delay other clients: when
+/// too many are in progress, the oldest is evicted.
 pub fn incoming(
     accepted: impl Stream<Item = io::Result<TcpStream>>,
     tls: impl Into<Arc<ServerConfig>>,
 ) -> impl Stream<Item = io::Result<Connection>> {
     let acceptor = TlsAcceptor::from(tls.into());
     let places = Places::new(Limits::of_process());
-    let greeting = places.limits().greeting;
+    let max_handshakes = places.limits().greeting;
     accepted
         .map(move |accepted| {
             let (acceptor, places) = (acceptor.clone(), places.clone());
@@ -77,24 +77,24 @@ pub fn incoming(
             async move {
                 let stream = accepted?;
                 let Some((place, closed)) = place else { return Err(io::ErrorKind::ConnectionAborted.into()) };
-                // A task of its own, because the signature takes a while.
+                // Use a separate task, because signing is slow.
                 let greeting = tokio::spawn(async move {
                     let _place = place;
                     tokio::select! {
                         connection = greet(acceptor, stream, places) => connection,
-                        () = ended(closed) => Err(io::Error::other("too many clients are silent")),
+                        () = ended(closed) => Err(io::Error::other("too many pending handshakes")),
                     }
                 });
                 greeting.await.map_err(io::Error::other)?
             }
         })
-        .buffer_unordered(greeting.saturating_add(ENDING))
+        .buffer_unordered(max_handshakes.saturating_add(ENDING))
 }
 
-/// Returns when a connection has to give up its place.
+/// Completes when the connection is evicted.
 async fn ended(closed: Closed) {
     match closed {
-        // The sender is dropped, and never sends.
+        // Eviction drops the sender; nothing is ever sent.
         Some(closed) => drop(closed.await),
         None => std::future::pending().await,
     }
@@ -125,13 +125,13 @@ async fn greet(acceptor: TlsAcceptor, stream: TcpStream, places: Places) -> io::
 }
 
 impl Connection {
-    /// Whether the connection has to end now.
+    /// Returns whether the connection must be closed now.
     fn has_ended(&mut self, cx: &mut Context<'_>) -> bool {
         !self.caller.is_shown() && self.end.as_mut().is_some_and(|end| end.as_mut().poll(cx).is_ready())
     }
 }
 
-/// A stream that times out if the client does not start its first request. The HTTP server itself waits for it forever.
+/// A stream that times out if the client does not start its first request. The HTTP server would wait forever.
 struct Awaited<S> {
     stream: S,
     /// The number of missing bytes and their deadline; `None` once they have arrived.

@@ -1,7 +1,6 @@
-//! Authentication: the caller according to the certificate of the connection. As in Kubernetes, CN is the user and O
-//! are the groups.
+//! Authentication by client certificate. As in Kubernetes, the CN is the user name and each O is a group.
 //!
-//! Authorization is up to the server.
+//! Each server does its own authorization.
 
 mod caller;
 mod certificate;

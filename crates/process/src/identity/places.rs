@@ -1,5 +1,5 @@
-//! Places for connections, bounded by the class of the caller: a crowd of one class takes nothing from the others, and
-//! never the last file of the process, which its log needs.
+//! Connection slots, with a separate limit for each class of caller. A flood from one class cannot starve the others,
+//! or use up the file descriptors that the process needs for its log.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -13,20 +13,20 @@ use super::Caller;
 /// Maximum numbers of open connections.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Limits {
-    /// Those whose caller is not known yet. Beyond it, the oldest one is closed.
+    /// Connections that are still in the handshake. Above the limit, the oldest is closed.
     pub greeting: usize,
-    /// Those of anonymous callers. Beyond it, the oldest one is closed.
+    /// Connections of anonymous callers. Above the limit, the oldest is closed.
     pub anonymous: usize,
-    /// Those of each user. Beyond it, new ones are refused.
+    /// Connections of each user. Above the limit, new connections are rejected.
     pub each: usize,
-    /// Those of all users.
+    /// Connections of all authenticated users.
     pub known: usize,
-    /// Those of all users that only members and administrators may take.
+    /// The part of `authenticated` that is reserved for members and administrators.
     pub reserved: usize,
 }
 
 impl Limits {
-    /// Divides the files that this process may open. It keeps some for itself.
+    /// Derives the limits from this process's file descriptor limit, leaving some descriptors for other uses.
     #[must_use]
     pub fn of_process() -> Self {
         let files = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX);
@@ -47,7 +47,7 @@ impl Limits {
     }
 }
 
-/// The places of a process. Clones share them.
+/// The connection slots of a process. Clones share the slots.
 #[derive(Clone)]
 pub struct Places {
     limits: Limits,
@@ -57,34 +57,34 @@ pub struct Places {
 #[derive(Default)]
 struct Taken {
     next: u64,
-    /// By age. Dropping one of these closes its connection.
+    /// Ordered by age. Dropping a sender closes its connection.
     greeting: BTreeMap<u64, oneshot::Sender<()>>,
     anonymous: BTreeMap<u64, oneshot::Sender<()>>,
     users: HashMap<String, usize>,
     known: usize,
 }
 
-/// The connection that holds a place.
+/// The kind of connection that holds a slot.
 enum Holder {
     Greeting(u64),
     Anonymous(u64),
     User(String),
 }
 
-/// A place. It is free again when this is dropped.
+/// A connection slot, which is released on drop.
 pub struct Place {
     taken: Arc<Mutex<Taken>>,
     holder: Holder,
 }
 
-/// Resolves when the connection has to give up its place. Never for users.
+/// Completes when the connection is evicted. `None` for authenticated users, who are never evicted.
 pub type Closed = Option<oneshot::Receiver<()>>;
 
 fn locked(taken: &Mutex<Taken>) -> MutexGuard<'_, Taken> {
     taken.lock()
 }
 
-/// Adds an entry, and removes the oldest one beyond a limit, which closes it.
+/// Adds a connection, and evicts the oldest if there are more than `limit`.
 fn push(crowd: &mut BTreeMap<u64, oneshot::Sender<()>>, number: u64, limit: usize) -> Closed {
     let (close, closed) = oneshot::channel();
     crowd.insert(number, close);
@@ -95,19 +95,19 @@ fn push(crowd: &mut BTreeMap<u64, oneshot::Sender<()>>, number: u64, limit: usiz
 }
 
 impl Places {
-    /// Creates free places.
+    /// Creates the slots, all free.
     #[must_use]
     pub fn new(limits: Limits) -> Self {
         Self { limits, taken: Arc::default() }
     }
 
-    /// Returns how many callers may be unknown at the same time.
+    /// Returns the limits.
     #[must_use]
     pub fn limits(&self) -> Limits {
         self.limits
     }
 
-    /// Takes a place for a connection whose caller is not known yet.
+    /// Takes a slot for a connection that is still in the handshake.
     pub fn greet(&self) -> (Place, Closed) {
         let mut taken = locked(&self.taken);
         let number = taken.next;
@@ -116,7 +116,7 @@ impl Places {
         (Place { taken: self.taken.clone(), holder: Holder::Greeting(number) }, closed)
     }
 
-    /// Takes a place for a connection of this caller; `None` if there is none left.
+    /// Takes a slot for a connection of `caller`. Returns `None` if no slot is available.
     pub fn of(&self, caller: &Caller) -> Option<(Place, Closed)> {
         let mut taken = locked(&self.taken);
         if !caller.is_known() {
@@ -178,7 +178,7 @@ mod tests {
             let (_third, mut third_closed) = take(&places);
             assert!(is_closed(&mut first_closed) && !is_closed(&mut second_closed) && !is_closed(&mut third_closed));
             drop(first);
-            assert!(!is_closed(&mut second_closed), "its place was given away already");
+            assert!(!is_closed(&mut second_closed), "the evicted slot was already reused");
         }
     }
 

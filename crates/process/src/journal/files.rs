@@ -1,4 +1,4 @@
-//! The files of a journal. Each is named after the revision of the state that it begins with.
+//! The files of a journal. Each file is named after the revision of its initial state.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, BufWriter, Read, Write};
@@ -16,50 +16,50 @@ use crate::journal::player::Value;
 use crate::journal::record::{Change, Entry, Record, Sort, State};
 
 const EXTENSION: &str = "journal";
-/// The extension of a file whose state is not whole yet.
+/// The extension of a file whose initial state is still being written.
 const UNFINISHED: &str = "new";
-/// The extension of a file whose state cannot be read.
+/// The extension of a file whose initial state cannot be read.
 const DAMAGED: &str = "damaged";
-/// How much a file holds besides its state, at least. It is read from its beginning.
+/// The minimum size of the changes in a file before a new file is started. A file is always read from its start.
 const LEAST: u64 = 16 << 20;
-/// How much is read or written at once.
+/// The size of the read and write buffers.
 const PIECE: usize = 256 << 10;
-/// How much is written before it is synced. The store's log is on the same disk, and its syncs would wait for more.
+/// The number of bytes written between syncs. The store's log is on the same disk, and larger syncs would delay it.
 const STEP: u64 = 1 << 20;
-/// After each sync of a whole state, the writer rests for this many times as long.
+/// While writing a full state, the writer sleeps for this multiple of each sync's duration.
 const REST: u32 = 2;
 
-/// A change that is to be written.
+/// A change to append to the journal.
 #[derive(Debug, Clone, Copy)]
 pub struct Written<'a> {
-    /// The revision that it made.
+    /// The revision of the change.
     pub revision: u64,
     /// The changed key.
     pub key: &'a str,
-    /// The value before it.
+    /// The value before the change.
     pub previous: Option<&'a [u8]>,
-    /// The value after it; `None` if the key was deleted.
+    /// The value after the change, or `None` if the key was deleted.
     pub value: Option<&'a [u8]>,
     /// The encoded [`Author`](crate::journal::Author).
     pub author: &'a [u8],
 }
 
-/// How far a journal is written. All before it can be read.
+/// The end of the written part of a journal. Everything before it can be read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct Position {
-    /// The revision that the newest file begins with.
+    /// The revision of the newest file's initial state.
     pub file: u64,
-    /// Length of that file.
+    /// The length of the newest file.
     pub len: u64,
-    /// The last revision in it.
+    /// The last revision in the newest file.
     pub revision: u64,
 }
 
-/// The files of a journal that grows.
+/// The writer of a journal's files.
 #[derive(Debug)]
 pub struct Files {
     folder: PathBuf,
-    /// The oldest files go when all together are longer than this.
+    /// The oldest files are deleted when the total size exceeds this.
     most: u64,
     newest: Option<Newest>,
     damage: Option<Damage>,
@@ -70,11 +70,11 @@ struct Newest {
     file: File,
     unsynced: u64,
     position: Position,
-    /// Length of the state that it begins with.
+    /// The length of the file's initial state.
     state: u64,
 }
 
-/// Returns the files in a folder, oldest first, with the revision that each begins with.
+/// Returns the journal files in a directory, oldest first, each with the revision of its initial state.
 pub fn list(folder: &Path) -> io::Result<Vec<(u64, PathBuf)>> {
     let mut files = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -88,10 +88,10 @@ pub fn list(folder: &Path) -> io::Result<Vec<(u64, PathBuf)>> {
 }
 
 impl Files {
-    /// Opens the journal in a folder, to continue after its last whole record. Cuts off the rest, and sets aside a file whose
-    /// state is not whole.
+    /// Opens the journal in `dir` for appending after its last complete record. Truncates anything after that record,
+    /// and sets aside files whose initial state is incomplete.
     pub fn open(folder: &Path, most: u64) -> io::Result<Self> {
-        // It has everybody's secrets.
+        // The journal contains every Secret.
         DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
         for entry in fs::read_dir(folder)? {
             let path = entry?.path();
@@ -112,19 +112,20 @@ impl Files {
         Ok(files)
     }
 
-    /// Returns what was wrong with the journal when it was opened.
+    /// Returns the corruption that was found when the journal was opened, if any.
     #[must_use]
     pub fn damage(&self) -> Option<&Damage> {
         self.damage.as_ref()
     }
 
-    /// Returns how far the journal is written; `None` before its first state.
+    /// Returns the end of the journal, or `None` before its first state.
     #[must_use]
     pub fn position(&self) -> Option<Position> {
         self.newest.as_ref().map(|newest| newest.position)
     }
 
-    /// Whether the next state is due: reading the newest file takes much longer than reading a state.
+    /// Returns whether a new file should be started, because replaying the newest file takes much longer than reading a
+    /// state.
     #[must_use]
     pub fn is_full(&self) -> bool {
         let is_full = |newest: &Newest| {
@@ -133,7 +134,7 @@ impl Files {
         self.newest.as_ref().is_some_and(is_full)
     }
 
-    /// Begins a file with a whole state of so many entries. Removes the oldest files if there are too many.
+    /// Starts a new file with a full state of `count` entries. Deletes the oldest files if the journal is too large.
     pub fn begin<'a>(
         &mut self,
         revision: u64,
@@ -147,7 +148,7 @@ impl Files {
         let temporary = path.with_extension(UNFINISHED);
         let written = write_state(&temporary, revision, count, entries);
         let state = written.inspect_err(|_| {
-            // A full disk needs the space. If it cannot be removed now, the next writer does so.
+            // Free the space in case the disk is full. If this fails, the next writer removes the file.
             fs::remove_file(&temporary).ok();
         })?;
         fs::rename(&temporary, &path)?;
@@ -182,7 +183,7 @@ impl Files {
 
     fn prune(&self) -> io::Result<()> {
         let mut files = list(&self.folder)?;
-        // The newest one always stays.
+        // Never delete the newest file.
         files.pop();
         let mut total = self.position().map_or(0, |position| position.len);
         for (_, path) in files.into_iter().rev() {
@@ -195,7 +196,7 @@ impl Files {
     }
 }
 
-/// Writes a whole state to a new file, and returns its length.
+/// Writes a full state to a new file, and returns its length.
 fn write_state<'a>(
     path: &Path,
     revision: u64,
@@ -231,7 +232,8 @@ fn write_state<'a>(
     Ok(len)
 }
 
-/// Finds the last whole record of a file and cuts off the rest. Returns no file if its state is not whole, and the damage.
+/// Truncates a file after its last complete record. Returns the open file, or `None` if its initial state is
+/// incomplete, and any corruption found.
 fn resume(begins_with: u64, path: &Path) -> io::Result<(Option<Newest>, Option<Damage>)> {
     let mut input = File::open(path)?;
     let (mut buffer, mut piece) = (BytesMut::new(), vec![0; PIECE]);
@@ -246,7 +248,7 @@ fn resume(begins_with: u64, path: &Path) -> io::Result<(Option<Newest>, Option<D
         damage = found.take(&mut buffer).err();
     }
     if found.left != Some(0) {
-        return Ok((None, damage.or_else(|| Some(Damage("a state is not whole".to_owned())))));
+        return Ok((None, damage.or_else(|| Some(Damage("the initial state is incomplete".to_owned())))));
     }
     let file = OpenOptions::new().append(true).open(path)?;
     file.set_len(found.len)?;
@@ -254,12 +256,12 @@ fn resume(begins_with: u64, path: &Path) -> io::Result<(Option<Newest>, Option<D
     Ok((Some(Newest { file, unsynced: 0, position, state: found.state }), damage))
 }
 
-/// The content of a file up to its last whole record.
+/// The result of scanning a file up to its last complete record.
 struct Found {
     len: u64,
     /// Length of the state.
     state: u64,
-    /// Number of entries that the state still lacks; `None` before it begins.
+    /// The number of state entries still to be read, or `None` before the state starts.
     left: Option<u64>,
     revision: u64,
 }
@@ -274,7 +276,7 @@ impl Found {
                 Some(Sort::Change(change)) => self.revision = change.revision,
                 Some(Sort::State(state)) => (self.left, self.state) = (Some(state.entries), len),
                 Some(Sort::Entry(_)) => (self.left, self.state) = (self.left.map(|left| left.saturating_sub(1)), len),
-                None => return Err(Damage("a record is of an unknown sort".to_owned())),
+                None => return Err(Damage("unknown record type".to_owned())),
             }
             (self.len, before) = (len, buffer.len());
         }
@@ -293,7 +295,7 @@ mod tests {
 
     type Values = BTreeMap<String, Value>;
 
-    /// Sets or deletes a key, and returns the value before it.
+    /// Sets or deletes a key, and returns its previous value.
     fn change(values: &mut Values, revision: u64, key: &str, value: Option<&[u8]>) -> Option<Value> {
         let previous = values.remove(key);
         let create_revision = previous.as_ref().map_or(revision, |previous| previous.create_revision);
@@ -313,7 +315,7 @@ mod tests {
         files.begin(revision, values.len(), values.iter().map(|(key, value)| (key.as_str(), value.clone()))).unwrap();
     }
 
-    /// Returns the store's content at each revision, as the journal tells it.
+    /// Replays the journal, and returns the store's contents at each revision.
     fn played(folder: &Path, piece: usize) -> (Vec<(u64, Values)>, Player) {
         let (mut player, mut states) = (Player::default(), Vec::new());
         for (_, path) in list(folder).unwrap() {
@@ -347,7 +349,7 @@ mod tests {
                 written(&mut files, revision, &key, previous.as_ref(), value);
                 expected.push((revision, values.clone()));
                 match event {
-                    // Its writer is replaced by another one, or begins the next file.
+                    // Reopen the journal, or start a new file.
                     0 => files = Files::open(folder.path(), u64::MAX).unwrap(),
                     1 => begun(&mut files, revision, &values),
                     _ => {}
@@ -381,8 +383,8 @@ mod tests {
         for (bytes, revision) in [(damaged, 1), ([&longer[..], &[0; 99]].concat(), 2)] {
             fs::write(&path, bytes).unwrap();
             let files = Files::open(folder.path(), u64::MAX).unwrap();
-            assert!(files.damage().is_some(), "it is reported");
-            assert_eq!(files.position().unwrap().revision, revision, "and cut off");
+            assert!(files.damage().is_some(), "the corruption is reported");
+            assert_eq!(files.position().unwrap().revision, revision, "the corrupt part is truncated");
         }
     }
 

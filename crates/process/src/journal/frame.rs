@@ -1,11 +1,11 @@
-//! A record in a file: its length, its checksum, and its bytes.
+//! The framing of a record in a file: its length, its checksum and its bytes.
 
 use bytes::{Buf, Bytes, BytesMut};
 use prost::Message;
 
-/// Length of the head: the record's length and checksum.
+/// The length of the header, which holds the record's length and checksum.
 const HEAD: usize = 8;
-/// Maximum length of a record. The store takes no larger transaction.
+/// The maximum length of a record. The store accepts no larger transaction.
 const MOST: usize = 64 << 20;
 
 /// Why a journal cannot be read any further.
@@ -22,7 +22,7 @@ pub fn append(out: &mut Vec<u8>, record: &impl Message) {
     out.extend_from_slice(&bytes);
 }
 
-/// Takes the next record off the buffer; `None` if it is not whole yet.
+/// Removes the next record from the buffer. Returns `None` if the record is not complete yet.
 pub fn take(buffer: &mut BytesMut) -> Result<Option<Bytes>, Damage> {
     let Some((len, checksum)) = head(buffer)? else { return Ok(None) };
     if buffer.len().saturating_sub(HEAD) < len {
@@ -39,9 +39,9 @@ pub fn take(buffer: &mut BytesMut) -> Result<Option<Bytes>, Damage> {
 fn head(buffer: &[u8]) -> Result<Option<(usize, u32)>, Damage> {
     let (Some((len, rest)), true) = (buffer.split_first_chunk::<4>(), buffer.len() >= HEAD) else { return Ok(None) };
     let (len, checksum) = (u32::from_le_bytes(*len), rest.first_chunk::<4>().copied().unwrap_or_default());
-    // An empty record is what a power cut leaves: a part of the file that was never written.
+    // A zero length is what a power failure leaves in a part of the file that was never written.
     match usize::try_from(len).ok().filter(|len| (1..=MOST).contains(len)) {
         Some(len) => Ok(Some((len, u32::from_le_bytes(checksum)))),
-        None => Err(Damage(format!("a record says that it is {len} bytes long"))),
+        None => Err(Damage(format!("invalid record length {len}"))),
     }
 }

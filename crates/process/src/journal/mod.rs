@@ -1,8 +1,8 @@
-//! The journal: every change of the store by revision, with its author, in files that can be read while they grow.
+//! The journal: every change to the store by revision, with its author, in files that can be read while they grow.
 //!
-//! A journal is a chain of files. Each begins with the store's whole state at a revision and continues with the changes
-//! after it, so that one file can be read alone, and several one after another. `files` appends, and `player` reads. Between
-//! them, `frame` finds damage, and `packing` stores a value by its difference to the one before.
+//! A journal is a sequence of files. Each file starts with a full state of the store at some revision, followed by the
+//! later changes, so a file can be read alone or in sequence with others. `files` appends, and `player` reads. Both use
+//! `frame` to detect corruption, and `packing` to store a value as a delta from its previous value.
 
 mod files;
 mod frame;

@@ -1,5 +1,8 @@
-//! A value as it is stored: without the ends that it shares with the value before it, and packed with the middle of that one
-//! as the dictionary. An object changes little from one write to the next.
+//! Delta encoding of values.
+//!
+//! A value is stored without the prefix and suffix that it shares with the previous value. The remaining middle is
+//! compressed with the previous value's middle as the dictionary. This works well because an object changes little
+//! between writes.
 
 use std::iter::zip;
 
@@ -9,30 +12,30 @@ use prost::Message;
 
 use crate::journal::frame::Damage;
 
-/// Fewer bytes are not worth packing.
+/// The minimum length that is worth compressing.
 const LEAST: usize = 128;
-/// Maximum length of a value. The store takes no longer one.
+/// The maximum length of a value. The store accepts no longer value.
 const MOST: usize = 16 << 20;
 
-/// A value, packed or plain.
+/// A delta-encoded value, which may be compressed.
 #[derive(Clone, PartialEq, Message)]
 pub struct Packed {
-    /// The value without its shared ends.
+    /// The value without the shared prefix and suffix.
     #[prost(bytes = "bytes", tag = "1")]
     middle: Bytes,
-    /// Length of the middle when it is unpacked; 0 if it is plain.
+    /// The uncompressed length of `middle`, or 0 if it is not compressed.
     #[prost(uint32, tag = "2")]
     len: u32,
-    /// Number of bytes at the beginning that the value before it has too.
+    /// The length of the prefix shared with the previous value.
     #[prost(uint32, tag = "3")]
     prefix: u32,
-    /// Number of bytes at the end that the value before it has too.
+    /// The length of the suffix shared with the previous value.
     #[prost(uint32, tag = "4")]
     suffix: u32,
 }
 
 impl Packed {
-    /// Packs a value that replaces another one; an empty one if it is new.
+    /// Encodes `value` relative to `previous`, which is empty for a new key.
     pub fn of(value: &[u8], previous: &[u8]) -> Self {
         let prefix = zip(value, previous).take_while(|(new, old)| new == old).count();
         let (value, previous) = (value.get(prefix..).unwrap_or_default(), previous.get(prefix..).unwrap_or_default());
@@ -43,7 +46,7 @@ impl Packed {
         Self { middle, len, prefix: ends(prefix), suffix: ends(suffix) }
     }
 
-    /// Returns the value, with the one that it replaces.
+    /// Decodes the value, given the previous value.
     pub fn unpacked(&self, previous: &[u8]) -> Result<Bytes, Damage> {
         let [len, prefix, suffix] =
             [self.len, self.prefix, self.suffix].map(|len| usize::try_from(len).unwrap_or(usize::MAX));
@@ -52,19 +55,19 @@ impl Packed {
             Some((prefix, dictionary, suffix))
         });
         let (prefix, dictionary, suffix) =
-            parts.ok_or_else(|| Damage("a value shares more with the one before it than that one has".to_owned()))?;
+            parts.ok_or_else(|| Damage("the shared prefix and suffix are longer than the previous value".to_owned()))?;
         match len {
             0 => Ok([prefix, &self.middle, suffix].concat().into()),
             1..=MOST => match decompress_with_dict(&self.middle, len, dictionary) {
                 Ok(middle) => Ok([prefix, &middle, suffix].concat().into()),
-                Err(error) => Err(Damage(format!("a value cannot be unpacked: {error}"))),
+                Err(error) => Err(Damage(format!("failed to decompress a value: {error}"))),
             },
-            _ => Err(Damage(format!("a value says that it is {len} bytes long"))),
+            _ => Err(Damage(format!("invalid value length {len}"))),
         }
     }
 }
 
-/// Packs bytes; `None` if that does not make them shorter.
+/// Compresses bytes. Returns `None` if that does not make them shorter.
 fn packed(bytes: &[u8], dictionary: &[u8]) -> Option<(Bytes, u32)> {
     let len = u32::try_from(bytes.len()).ok().filter(|_| bytes.len() >= LEAST)?;
     let packed = compress_with_dict(bytes, dictionary);
@@ -104,7 +107,7 @@ mod tests {
             [prefix, suffix] in [prop_oneof![0u32..100, any::<u32>()], prop_oneof![0u32..100, any::<u32>()]],
             previous: Vec<u8>,
         ) {
-            // It must neither panic nor take much memory.
+            // Decoding must not panic or allocate much memory.
             drop(Packed { middle: middle.into(), len, prefix, suffix }.unpacked(&previous));
         }
     }

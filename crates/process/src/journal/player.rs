@@ -1,4 +1,4 @@
-//! Reads a journal as it arrives, and keeps the state that it has come to.
+//! Replays a journal incrementally, and maintains the resulting state.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -25,13 +25,13 @@ pub struct Value {
 /// A change of one key.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Change {
-    /// The revision that it made.
+    /// The revision of the change.
     pub revision: u64,
     /// The changed key.
     pub key: Arc<str>,
-    /// The value before it; `None` if there was none.
+    /// The value before the change, or `None` if the key did not exist.
     pub previous: Option<Value>,
-    /// The value after it; `None` if the key was deleted.
+    /// The value after the change, or `None` if the key was deleted.
     pub value: Option<Value>,
     /// The writer, and when it wrote.
     pub author: Author,
@@ -42,19 +42,19 @@ pub struct Change {
 pub enum Step {
     /// The journal lacks these revisions. The next step is [`Step::State`].
     Missing(RangeInclusive<u64>),
-    /// The journal begins, at first or after missing revisions: [`Player::values`] has the whole state.
+    /// A full state, at the start of the journal or after missing revisions. [`Player::values`] returns it.
     State,
     /// The next revision.
     Changed(Box<Change>),
 }
 
-/// Plays a journal. Its input may be cut anywhere.
+/// Replays a journal. The input can be split at any byte.
 #[derive(Debug, Default)]
 pub struct Player {
     buffer: BytesMut,
     values: BTreeMap<Arc<str>, Value>,
     revision: Option<u64>,
-    /// A state of which entries are still to come.
+    /// A full state whose entries are still being read.
     state: Option<Coming>,
 }
 
@@ -62,41 +62,41 @@ pub struct Player {
 struct Coming {
     revision: u64,
     left: u64,
-    /// Whether it is known already.
+    /// Whether the player has already reached this state's revision.
     is_known: bool,
     values: BTreeMap<Arc<str>, Value>,
 }
 
 impl Player {
-    /// Returns the revision that the journal has come to; `None` before its first state.
+    /// Returns the current revision, or `None` before the first state.
     #[must_use]
     pub fn revision(&self) -> Option<u64> {
         self.revision
     }
 
-    /// Returns the store's content at that revision.
+    /// Returns the store's contents at the current revision.
     #[must_use]
     pub fn values(&self) -> &BTreeMap<Arc<str>, Value> {
         &self.values
     }
 
-    /// Takes the next bytes of a journal.
+    /// Appends the next bytes of the journal to the input.
     pub fn feed(&mut self, bytes: &[u8]) {
         self.buffer.extend_from_slice(bytes);
     }
 
-    /// Whether the bytes so far end with a whole record.
+    /// Returns whether the input so far ends with a complete record.
     #[must_use]
     pub fn is_whole(&self) -> bool {
         self.buffer.is_empty() && self.state.is_none()
     }
 
-    /// Goes on with another copy of the journal, from its beginning or any of its files.
+    /// Prepares to continue with another copy of the journal, from the start of any of its files.
     pub fn change_over(&mut self) {
         (self.buffer, self.state) = (BytesMut::new(), None);
     }
 
-    /// Returns the next step; `None` until more bytes come.
+    /// Returns the next step, or `None` if more input is needed.
     pub fn next_step(&mut self) -> Result<Option<Step>, Damage> {
         loop {
             if let Some(state) = self.state.take_if(|state| state.left == 0)
@@ -111,7 +111,7 @@ impl Player {
                 Some(Sort::State(state)) => self.begin(&state)?,
                 Some(Sort::Entry(entry)) => self.restore(entry)?,
                 Some(Sort::Change(change)) => self.change(change)?,
-                None => return Err(Damage("a record is of an unknown sort".to_owned())),
+                None => return Err(Damage("unknown record type".to_owned())),
             };
             if step.is_some() {
                 return Ok(step);
@@ -121,7 +121,7 @@ impl Player {
 
     fn begin(&mut self, state: &record::State) -> Result<Option<Step>, Damage> {
         if self.state.is_some() {
-            return Err(Damage("a state ends early".to_owned()));
+            return Err(Damage("a state is truncated".to_owned()));
         }
         let is_known = self.revision.is_some_and(|revision| state.revision <= revision);
         self.state = Some(Coming { revision: state.revision, left: state.entries, is_known, values: BTreeMap::new() });
@@ -130,7 +130,7 @@ impl Player {
     }
 
     fn restore(&mut self, entry: record::Entry) -> Result<Option<Step>, Damage> {
-        let state = self.state.as_mut().ok_or_else(|| Damage("an entry is in no state".to_owned()))?;
+        let state = self.state.as_mut().ok_or_else(|| Damage("an entry is outside of a state".to_owned()))?;
         state.left = state.left.saturating_sub(1);
         if !state.is_known {
             let record::Entry { key, value, create_revision, mod_revision } = entry;
@@ -142,7 +142,7 @@ impl Player {
     fn change(&mut self, change: record::Change) -> Result<Option<Step>, Damage> {
         let revision = change.revision;
         let known = self.revision.filter(|_| self.state.is_none());
-        let known = known.ok_or_else(|| Damage(format!("revision {revision} is in no state")))?;
+        let known = known.ok_or_else(|| Damage(format!("revision {revision} does not follow a complete state")))?;
         if revision <= known {
             return Ok(None);
         }

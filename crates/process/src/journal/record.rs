@@ -1,14 +1,14 @@
-//! The records of a journal as they are stored.
+//! The stored records of a journal.
 
 use bytes::Bytes;
 use prost::{Message, Oneof};
 
 use crate::journal::packing::Packed;
 
-/// A record of any sort.
+/// A record of any kind.
 #[derive(Clone, PartialEq, Message)]
 pub struct Record {
-    #[prost(oneof = "Sort", tags = "1, 2, 3")]
+    #[prost(oneof = "RecordKind", tags = "1, 2, 3")]
     pub sort: Option<Sort>,
 }
 
@@ -22,7 +22,7 @@ pub enum Sort {
     Change(Change),
 }
 
-/// The whole state at a revision follows.
+/// The header of a full state. Its entries follow.
 #[derive(Clone, PartialEq, Message)]
 pub struct State {
     #[prost(uint64, tag = "1")]
@@ -60,7 +60,7 @@ pub struct Change {
 }
 
 impl Record {
-    /// Wraps a record of one sort.
+    /// Wraps a record of a specific kind.
     pub fn of(sort: Sort) -> Self {
         Self { sort: Some(sort) }
     }

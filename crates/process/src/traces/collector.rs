@@ -1,4 +1,4 @@
-//! The way to a collector: gRPC by OpenTelemetry's exporter, HTTP by one of our own, and TLS for both.
+//! Exports spans to a collector: over gRPC with OpenTelemetry's exporter, or over HTTP with our own. Both support TLS.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use tonic::transport::{Certificate, ClientTlsConfig, Endpoint, Identity};
 use crate::tls;
 use crate::traces::environment::Settings;
 
-/// The variable by which programs name the CAs that the system trusts, and where systems keep them.
+/// The variable that overrides the system's CA bundle, and the usual locations of that bundle.
 const SYSTEM_VARIABLE: &str = "SSL_CERT_FILE";
 const SYSTEM: [&str; 4] = [
     "/etc/ssl/certs/ca-certificates.crt",
@@ -34,10 +34,10 @@ const SYSTEM: [&str; 4] = [
     "/etc/ssl/ca-bundle.pem",
     "/etc/ssl/cert.pem",
 ];
-/// The first pause before a batch is sent again; it doubles each time.
+/// The initial delay before a batch is retried. It doubles with each attempt.
 const PAUSE: Duration = Duration::from_millis(250);
 
-/// Returns OpenTelemetry's exporter for gRPC. Must be called where tokio runs.
+/// Returns OpenTelemetry's gRPC exporter. Must be called inside a Tokio runtime.
 pub fn over_grpc(settings: &Settings) -> anyhow::Result<opentelemetry_otlp::SpanExporter> {
     let mut endpoint = Endpoint::from(settings.endpoint.clone()).timeout(settings.timeout);
     if settings.endpoint.scheme_str() == Some("https") {
@@ -55,7 +55,7 @@ fn authorities(settings: &Settings) -> anyhow::Result<Vec<u8>> {
     let named = settings.certificate.clone().or_else(|| std::env::var_os(SYSTEM_VARIABLE).map(PathBuf::from));
     match named.or_else(|| SYSTEM.map(PathBuf::from).into_iter().find(|path| path.is_file())) {
         Some(path) => read(&path),
-        None => bail!("this system has no list of CAs; name that of the collector in OTEL_EXPORTER_OTLP_CERTIFICATE"),
+        None => bail!("no system CA bundle found; set the collector's CA in OTEL_EXPORTER_OTLP_CERTIFICATE"),
     }
 }
 
@@ -63,11 +63,11 @@ fn read(path: &Path) -> anyhow::Result<Vec<u8>> {
     std::fs::read(path).with_context(|| format!("reading {}", path.display()))
 }
 
-/// Sends spans as protobuf in requests of HTTP/1.1.
+/// Exports spans as protobuf over HTTP/1.1.
 #[derive(Debug)]
 pub struct HttpExporter {
     target: Arc<Target>,
-    /// The thread that sends batches has no runtime of its own.
+    /// The runtime for requests, because the batch thread has none.
     runtime: Handle,
     resource: ResourceAttributesWithSchema,
 }
@@ -83,27 +83,27 @@ struct Target {
 
 impl std::fmt::Debug for Target {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        // Headers have keys of users.
+        // Omit the headers, which may contain API keys.
         write!(f, "{}:{}{}", self.host, self.port, self.path)
     }
 }
 
-/// Why a batch was not taken.
+/// Why a batch was not accepted.
 enum Failure {
-    /// It may be taken later.
+    /// A retry may succeed.
     Passing(String),
     Final(String),
 }
 
 impl HttpExporter {
-    /// Creates an exporter. Must be called where tokio runs.
+    /// Creates an exporter. Must be called inside a Tokio runtime.
     pub fn new(settings: &Settings) -> anyhow::Result<Self> {
         let endpoint = &settings.endpoint;
         let is_secure = endpoint.scheme_str() == Some("https");
         let mut headers = HeaderMap::new();
         for (name, value) in &settings.headers {
-            let name: HeaderName = name.parse().with_context(|| format!("{name:?} is no name of a header"))?;
-            headers.insert(name, HeaderValue::from_str(value).context("a header has a value that cannot be sent")?);
+            let name: HeaderName = name.parse().with_context(|| format!("invalid header name {name:?}"))?;
+            headers.insert(name, HeaderValue::from_str(value).context("invalid header value")?);
         }
         headers.insert(HOST, endpoint.authority().map_or("", |authority| authority.as_str()).parse()?);
         headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
@@ -147,14 +147,14 @@ impl SpanExporter for HttpExporter {
 }
 
 impl Target {
-    /// Sends a batch, again and again as long as its refusal may pass.
+    /// Sends a batch, and retries as long as the failure is transient.
     async fn deliver(&self, body: Bytes) -> Result<(), String> {
         let mut pause = PAUSE;
         loop {
             match self.post(body.clone()).await {
                 Ok(()) => return Ok(()),
                 Err(Failure::Final(error)) => return Err(error),
-                Err(Failure::Passing(error)) => tracing::debug!(error, "the collector did not take the spans yet"),
+                Err(Failure::Passing(error)) => tracing::debug!(error, "failed to export spans; retrying"),
             }
             tokio::time::sleep(pause.mul_f64(0.5 + fastrand::f64())).await;
             pause = pause.saturating_mul(2);
@@ -180,10 +180,10 @@ impl Target {
         request.headers_mut().clone_from(&self.headers);
         let (mut sender, connection) =
             hyper::client::conn::http1::handshake(TokioIo::new(stream)).await.map_err(passing)?;
-        // The connection ends with the answer, which also carries its errors.
+        // The connection task ends with the response. Connection errors surface through the response.
         drop(tokio::spawn(connection));
         let status = sender.send_request(request).await.map_err(passing)?.status();
-        let error = || format!("the collector answered {status}");
+        let error = || format!("the collector responded with {status}");
         match status {
             status if status.is_success() => Ok(()),
             StatusCode::TOO_MANY_REQUESTS
@@ -225,12 +225,12 @@ mod tests {
         }
     }
 
-    /// Takes a request, and answers it with this status. Returns the head and the body.
+    /// Accepts one request and responds with `status`. Returns the request's head and body.
     async fn answer(listener: &TcpListener, status: &str) -> (String, Vec<u8>) {
         let (mut stream, _) = listener.accept().await.unwrap();
         let mut read = Vec::new();
         loop {
-            assert!(stream.read_buf(&mut read).await.unwrap() > 0, "it ends early");
+            assert!(stream.read_buf(&mut read).await.unwrap() > 0, "the request is truncated");
             let Some(end) = read.windows(4).position(|end| end == b"\r\n\r\n") else { continue };
             let head = String::from_utf8(read[..end].to_vec()).unwrap().to_lowercase();
             let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap();

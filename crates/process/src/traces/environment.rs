@@ -1,44 +1,44 @@
-//! OpenTelemetry's variables, read as its specification says: an empty one counts as unset, and a value that cannot be used is
-//! ignored with a warning. Nothing here stops a program.
+//! Reads the OpenTelemetry environment variables as the specification requires: an empty value counts as unset, and an
+//! invalid value is ignored with a warning. No setting stops the process.
 //!
-//! Two rules are this project's own: traces are on only if a variable names a collector, so that nobody else waits for one;
-//! and without `OTEL_TRACES_SAMPLER`, its argument counts too.
+//! Squall differs in two ways. Tracing is on only if a variable names a collector, so that other users never wait for
+//! one. And `OTEL_TRACES_SAMPLER_ARG` applies even without `OTEL_TRACES_SAMPLER`.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use tonic::transport::Uri;
 
-/// How long a collector may take for a batch, if no variable says so.
+/// The default timeout for exporting a batch.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The number that means "without a limit".
+/// The maximum timeout, which is also used for "no limit".
 const LONGEST: Duration = Duration::from_secs(60 * 60);
 
-/// How spans travel.
+/// The OTLP transport.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     Grpc,
     Http,
 }
 
-/// The destination of spans, and the choice among them.
+/// The exporter and sampling settings.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Settings {
     pub protocol: Protocol,
-    /// With the path of traces, for HTTP.
+    /// The collector's URL. For HTTP, it includes the traces path.
     pub endpoint: Uri,
-    /// The share of all traces, from 0 to 1.
+    /// The fraction of traces that are sampled, from 0 to 1.
     pub share: f64,
     pub timeout: Duration,
     pub headers: Vec<(String, String)>,
-    /// The CA of the collector; `None` for those that the system trusts.
+    /// The collector's CA, or `None` to use the system's CAs.
     pub certificate: Option<PathBuf>,
-    /// The certificate and the key of this program.
+    /// The client certificate and key.
     pub client: Option<(PathBuf, PathBuf)>,
 }
 
 impl Settings {
-    /// Reads the variables. Returns `None` if there is nothing to send, and the warnings.
+    /// Reads the variables. Returns the settings, or `None` if tracing is off, and any warnings.
     pub fn read(variable: impl Fn(&str) -> Option<String>) -> (Option<Self>, Vec<String>) {
         let mut variables = Variables { variable, warnings: Vec::new() };
         let settings = variables.settings();
@@ -79,7 +79,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
         (self.variable)(name).map(|value| value.trim().to_owned()).filter(|value| !value.is_empty())
     }
 
-    /// Returns the variable of the exporter for traces, or else for everything, with its name.
+    /// Returns the name and value of an exporter option, preferring the traces-specific variable to the general one.
     fn of_exporter(&self, option: &str) -> Option<(String, String)> {
         let names = [format!("OTEL_EXPORTER_OTLP_TRACES_{option}"), format!("OTEL_EXPORTER_OTLP_{option}")];
         names.into_iter().find_map(|name| self.of(&name).map(|value| (name, value)))
@@ -100,7 +100,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
         }
     }
 
-    /// Whether the list of exporters has ours. One that has no known name counts as unset.
+    /// Returns whether the list of exporters includes OTLP. A list with no known name counts as unset.
     fn exports(&mut self) -> bool {
         const NAME: &str = "OTEL_TRACES_EXPORTER";
         let Some(list) = self.of(NAME) else { return true };
@@ -112,7 +112,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
         true
     }
 
-    /// Returns the share of all traces that is sent. They all begin here, so what a sampler does with parents is the same.
+    /// Returns the sampling ratio. All traces start in Squall, so parent-based samplers behave like their root sampler.
     fn share(&mut self) -> Option<f64> {
         const NAME: &str = "OTEL_TRACES_SAMPLER";
         let sampler = self.of(NAME).unwrap_or_default().to_ascii_lowercase();
@@ -162,7 +162,7 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
             }
             _ => text.to_owned(),
         };
-        // The variable of traces names the whole path, the general one the folder of all signals.
+        // The traces-specific variable is the full URL, and the general variable is the base URL of all signals.
         if protocol == Protocol::Http && !name.contains("TRACES") {
             url = format!("{}/v1/traces", url.trim_end_matches('/'));
         }
@@ -187,14 +187,14 @@ impl<F: Fn(&str) -> Option<String>> Variables<F> {
     }
 }
 
-/// Reads a list of headers, as W3C's Baggage has it: `key=value,key=value`, with `%20` for a space.
+/// Parses headers in W3C Baggage format: `key=value,key=value`, with percent-encoded values.
 fn headers(text: &str) -> Vec<(String, String)> {
     let pairs = text.split(',').filter_map(|pair| pair.split_once('='));
     let pairs = pairs.map(|(key, value)| (key.trim().to_owned(), decoded(value.trim())));
     pairs.filter(|(key, _)| !key.is_empty()).collect()
 }
 
-/// Decodes percent signs. Those without two digits stay.
+/// Decodes percent-encoding. A `%` that is not followed by two hex digits is left as it is.
 fn decoded(text: &str) -> String {
     let mut bytes = Vec::with_capacity(text.len());
     let mut rest = text.as_bytes();
@@ -214,7 +214,7 @@ mod tests {
 
     const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
 
-    /// Reads variables that are written as in a shell: `NAME=value`, one a line.
+    /// Reads settings from `NAME=value` lines.
     fn read(text: &str) -> (Option<Settings>, usize) {
         let lines = || text.lines().filter_map(|line| line.trim().split_once('='));
         let variable = |name: &str| lines().find(|(known, _)| *known == name).map(|(_, value)| value.to_owned());
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn what_cannot_be_used_is_ignored_with_a_warning() {
-        // Variables beside the collector's; the share that is sent, and the number of warnings.
+        // Each case has the additional variables, the sampling ratio and the number of warnings.
         for (text, share, warnings) in [
             ("", Some(1.0), 0),
             ("OTEL_TRACES_SAMPLER_ARG=", Some(1.0), 0),

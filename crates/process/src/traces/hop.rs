@@ -4,31 +4,31 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 use opentelemetry::trace::{SpanId, SpanKind, TraceId};
 
-/// The id of a request, or of one of the transactions that it takes.
+/// The ID of a request, or of one of its transactions.
 pub type Request = [u8; 16];
 
-/// The first bytes of a request id, which differ between its transactions.
+/// The number of leading bytes of a request ID that differ between its transactions.
 const ATTEMPT: usize = 4;
 
 /// A hop of a write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Hop {
-    /// The client, from its first attempt to the answer.
+    /// The client, from its first attempt to the response.
     Client,
     /// The apiserver that serves the client.
     Serve,
     /// The leader, until a quorum has the write on disk and the leader has applied it.
     Commit,
-    /// The log of one member, until the write is on its disk.
+    /// One member's log, until the write is on its disk.
     Fsync,
-    /// The state of one member, until readers see the write.
+    /// One member's state machine, until the write is visible to readers.
     Apply,
-    /// One watch, from the state to its stream.
+    /// One watch, from the write becoming visible until it is sent on the stream.
     Watch,
 }
 
 impl Hop {
-    /// Returns the name of its spans.
+    /// Returns the span name.
     pub(crate) const fn name(self) -> &'static str {
         match self {
             Self::Client => "write",
@@ -49,7 +49,7 @@ impl Hop {
         }
     }
 
-    /// Returns the hop that causes it.
+    /// Returns the parent hop.
     pub(crate) const fn cause(self) -> Option<Self> {
         match self {
             Self::Client => None,
@@ -60,7 +60,7 @@ impl Hop {
         }
     }
 
-    /// Returns the id of its span, which every process can find. A hop that each member makes has one for each.
+    /// Returns the span ID, which any process can compute. The `Apply` hop has a different ID on each member.
     pub(crate) fn span(self, trace: TraceId, process: u64) -> SpanId {
         let mut hasher = DefaultHasher::new();
         trace.to_bytes().hash(&mut hasher);
@@ -72,7 +72,7 @@ impl Hop {
     }
 }
 
-/// Returns the trace of a request: all its transactions have the same.
+/// Returns the trace ID of a request, which is the same for all of its transactions.
 pub(crate) fn trace_of(request: &Request) -> TraceId {
     let mut id = *request;
     id.iter_mut().take(ATTEMPT).for_each(|byte| *byte = 0);

@@ -1,9 +1,11 @@
-//! Traces of writes: a span for each hop of a write, from the client over the disks of a quorum to the watches that show
-//! it. The spans go to a collector over OTLP, if `OTEL_EXPORTER_OTLP_ENDPOINT` names one. Without it, a hop costs one look
-//! at a variable. `environment` reads OpenTelemetry's variables, and `collector` is the way there.
+//! Distributed traces of writes, with a span for each hop: from the client, through the disks of a quorum, to the
+//! watches that deliver the write.
 //!
-//! Nothing travels with a write for this: its request id, which every member sees anyway, is the id of its trace, and the
-//! id of each span follows from it.
+//! Spans are exported over OTLP if `OTEL_EXPORTER_OTLP_ENDPOINT` is set. Otherwise a hop costs only one check of a
+//! static. `environment` reads the OpenTelemetry variables, and `collector` sends the spans.
+//!
+//! No trace context is propagated. The request ID, which every member already sees, is the trace ID, and each span ID
+//! is derived from it.
 
 mod collector;
 mod environment;

@@ -1,4 +1,4 @@
-//! The latest changes of the store, so that a watch knows to which write a change belongs.
+//! The latest changes to the store, so that a watch can find the write that caused an event.
 
 use std::collections::VecDeque;
 use std::time::SystemTime;
@@ -7,10 +7,10 @@ use parking_lot::Mutex;
 
 use crate::traces::hop::Request;
 
-/// The number of changes that are remembered. A watch that lags further behind has no span.
+/// The number of changes that are retained. A watch that lags further behind records no span.
 const MOST: usize = 8_192;
 
-/// A change that readers have just been shown.
+/// A change that has become visible to readers.
 #[derive(Debug, Clone, Copy)]
 struct Shown {
     revision: u64,
@@ -32,7 +32,7 @@ impl Recent {
         changes.push_back(Shown { revision, request, at });
     }
 
-    /// Returns the write that made a revision, and when readers were shown it.
+    /// Returns the request that wrote `revision`, and when the revision became visible.
     pub fn find(&self, revision: u64) -> Option<(Request, SystemTime)> {
         let changes = self.0.lock();
         let place = changes.partition_point(|change| change.revision < revision);
@@ -52,7 +52,7 @@ mod tests {
         for revision in 1..=MOST as u64 + 1 {
             recent.note(revision, [revision.to_le_bytes()[0]; 16], now);
         }
-        assert_eq!(recent.find(1), None, "it is forgotten");
+        assert_eq!(recent.find(1), None, "the oldest change is evicted");
         assert_eq!(recent.find(3), Some(([3; 16], now)));
         assert_eq!(recent.find(MOST as u64 + 2), None);
     }

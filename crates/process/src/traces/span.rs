@@ -1,11 +1,11 @@
-//! A hop that lasts as long as a value.
+//! A guard that records a span when it is dropped.
 
 use std::time::SystemTime;
 
 use crate::traces::hop::{Hop, Request};
 use crate::traces::tracer::{Attributes, tracer};
 
-/// A hop of a write that began when this was created and ends when it is dropped.
+/// A hop of a write that starts when this value is created and ends when it is dropped.
 #[derive(Debug)]
 pub struct Span {
     hop: Hop,
@@ -16,13 +16,13 @@ pub struct Span {
 }
 
 impl Span {
-    /// Begins a hop; `None` if traces are off.
+    /// Starts a hop. Returns `None` if tracing is off.
     #[must_use]
     pub fn begin(hop: Hop, request: Request) -> Option<Self> {
         tracer().map(|_| Self { hop, request, start: SystemTime::now(), is_first: false, attributes: Vec::new() })
     }
 
-    /// Makes this the first hop of its trace: the client has no traces.
+    /// Makes this the root span of its trace, for a client that does not trace.
     #[must_use]
     pub fn first(mut self) -> Self {
         self.is_first = true;

@@ -1,4 +1,4 @@
-//! The tracer of this process: it collects spans and sends them to the collector from a thread of its own.
+//! The tracer of this process, which collects spans and exports them from a background thread.
 
 use std::env;
 use std::sync::OnceLock;
@@ -14,10 +14,10 @@ use crate::traces::environment::{Protocol, Settings};
 use crate::traces::hop::{Hop, Request, trace_of};
 use crate::traces::recent::Recent;
 
-/// How long a process that ends waits for the collector.
+/// How long to wait for the collector at shutdown.
 const PATIENCE: Duration = Duration::from_millis(500);
 
-/// The facts that a span has about its hop, by their names.
+/// The attributes of a span, by name.
 pub type Attributes = Vec<(&'static str, String)>;
 
 static TRACER: OnceLock<Tracer> = OnceLock::new();
@@ -27,28 +27,28 @@ static TRACER: OnceLock<Tracer> = OnceLock::new();
 pub struct Tracer {
     processor: BatchSpanProcessor,
     scope: InstrumentationScope,
-    /// Distinguishes this process from the others that make the same hop.
+    /// Distinguishes this process from others that record the same hop.
     process: u64,
-    /// A trace is sent if its place (see `place`) is at most this.
+    /// A trace is sampled if its [`sampling_value`] is at most this.
     sampled: u64,
     recent: Recent,
 }
 
-/// Returns this process's tracer, if traces are on.
+/// Returns this process's tracer, if tracing is on.
 #[must_use]
 pub fn tracer() -> Option<&'static Tracer> {
     TRACER.get()
 }
 
-/// Sends what is left when it is told to finish.
+/// A handle for flushing the remaining spans at shutdown.
 #[derive(Debug)]
 pub struct Running {
-    /// Which variables of OpenTelemetry cannot be used, and what happens instead.
+    /// Warnings about invalid OpenTelemetry variables.
     pub warnings: Vec<String>,
 }
 
-/// Starts the tracer if a collector is named. `service` is the name of this process, unless a variable names it. Must be
-/// called where tokio runs. A tracer that cannot be started is a warning: the process does its work without.
+/// Starts the tracer if a collector is configured. `service` is the default service name. Must be called inside a Tokio
+/// runtime. If the tracer fails to start, the process continues without it and gets a warning.
 #[must_use]
 pub fn begin(service: &'static str) -> Running {
     let variable = |name: &str| env::var_os(name).map(|value| value.to_string_lossy().into_owned());
@@ -57,7 +57,7 @@ pub fn begin(service: &'static str) -> Running {
         Some(Ok((processor, share))) => {
             let scope = InstrumentationScope::builder("squall").with_version(env!("CARGO_PKG_VERSION")).build();
             let (process, sampled, recent) = (fastrand::u64(..), threshold(share), Recent::default());
-            // A second one would send the same.
+            // If a tracer already exists, it has the same settings.
             drop(TRACER.set(Tracer { processor, scope, process, sampled, recent }));
         }
         Some(Err(error)) => warnings.push(format!("no traces are sent: {error:#}")),
@@ -80,41 +80,41 @@ fn processor(settings: &Settings, service: &'static str) -> anyhow::Result<Batch
 }
 
 impl Running {
-    /// Sends the spans that are left.
+    /// Flushes the remaining spans.
     pub async fn finish(self) {
         let Some(tracer) = tracer() else { return };
-        // On another thread: this one may have to carry the connection.
+        // Block on another thread, because this thread may need to drive the connection.
         let sent = tokio::task::spawn_blocking(|| tracer.processor.shutdown_with_timeout(PATIENCE));
-        // The collector's absence is no failure of the process.
+        // An unreachable collector is not a failure of the process.
         drop(sent.await);
     }
 }
 
-/// Returns the last place that a share of all traces has.
+/// Returns the largest sampling value that is included at this ratio.
 #[expect(
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
     clippy::cast_precision_loss,
-    reason = "it is between 0 and the largest number, and a sample need not be exact"
+    reason = "the product is within 0..=u64::MAX, and sampling need not be exact"
 )]
 fn threshold(share: f64) -> u64 {
     (share * u64::MAX as f64) as u64
 }
 
-/// Returns the place of a trace among all numbers: the same in every process. W3C: the last seven bytes are random. The
-/// byte before them has the variant of a UUID, which is not.
+/// Returns the value that decides whether a trace is sampled, which is the same in every process. As in W3C Trace
+/// Context, only the last seven bytes are used; the byte before them holds the UUID variant and is not random.
 fn place(trace: TraceId) -> u64 {
     let [.., a, b, c, d, e, f, g] = trace.to_bytes();
     u64::from_be_bytes([a, b, c, d, e, f, g, 0])
 }
 
 impl Tracer {
-    /// Records a hop of a write that began then and ends now.
+    /// Records a hop of a write that started at `start` and ends now.
     pub fn record(&self, hop: Hop, request: &Request, start: SystemTime, attributes: Attributes) {
         self.record_as(hop, hop.cause(), request, start, attributes);
     }
 
-    /// Records the first hop of a write whose client has no traces.
+    /// Records the root hop of a write whose client does not trace.
     pub fn record_first(&self, hop: Hop, request: &Request, start: SystemTime, attributes: Attributes) {
         self.record_as(hop, None, request, start, attributes);
     }
@@ -125,7 +125,7 @@ impl Tracer {
             return;
         }
         let span = match hop {
-            // Many on each member, and nothing follows from them.
+            // These hops occur many times on each member and have no children, so a random ID is enough.
             Hop::Watch | Hop::Fsync => SpanId::from(fastrand::u64(1..)),
             _ => hop.span(trace, self.process),
         };
@@ -146,7 +146,7 @@ impl Tracer {
         });
     }
 
-    /// Remembers which write made a revision that readers are about to be shown.
+    /// Records which request wrote a revision that is about to become visible.
     pub fn shown(&self, revision: u64, request: Request) {
         self.recent.note(revision, request, SystemTime::now());
     }
@@ -163,7 +163,7 @@ impl Tracer {
 mod tests {
     use super::*;
 
-    /// The ids of requests are random UUIDs.
+    /// Request IDs are random UUIDs.
     #[test]
     fn a_share_of_all_requests_is_traced() {
         let mut random = fastrand::Rng::with_seed(7);

@@ -1,4 +1,5 @@
-//! Carries out the acts of users: faults, `commands`, a load, the steps of a lesson. After each, it tells how things stand.
+//! Performs user actions: faults, `commands`, load generation and lesson steps. Publishes the new [`Environment`] after
+//! each.
 
 mod commands;
 
@@ -24,24 +25,24 @@ use crate::users::{Backends, Users};
 
 use commands::Commands;
 
-/// The time between two accounts while requests are sent, a command runs, or a lesson goes on.
+/// How often to publish the environment while load, a command or a lesson is running.
 const LOOK: Duration = Duration::from_millis(250);
 
-/// Something to do, and where its outcome goes: a receipt, or an error.
+/// An action, and the channel for its result: a confirmation message or an error.
 pub type ActRequest = (Act, oneshot::Sender<Result<String, String>>);
 
-/// The hands read the cluster's state from these, and record events in them.
+/// The shared state that the [`ActionRunner`] reads, and records events in.
 pub struct Senses<'a> {
     pub film: &'a Film,
     pub history: &'a parking_lot::Mutex<History>,
-    /// The members, as they were seen last.
+    /// The most recently polled state of the members.
     pub processes: watch::Receiver<Surroundings>,
-    /// Has the members looked at again.
+    /// Triggers an immediate poll of the members.
     pub acted: &'a Notify,
     pub answers: watch::Receiver<Answers>,
 }
 
-/// The hands of the page.
+/// Performs the actions of the UI's users.
 pub struct Hands<'a> {
     cluster: Mutex<Cluster>,
     client: Client,
@@ -49,21 +50,21 @@ pub struct Hands<'a> {
     commands: Commands,
     users: Option<Users>,
     lesson: Option<Progress>,
-    /// The number of the command that the lesson waits for.
+    /// The ID of the command that the lesson is waiting for.
     awaited: Option<u64>,
-    /// The manifests that the reader has named.
+    /// The path of the manifests that the user entered.
     manifests: String,
 }
 
 impl<'a> Hands<'a> {
-    /// Takes a cluster in hand.
+    /// Creates a runner for a cluster.
     pub fn of(cluster: Cluster, senses: Senses<'a>) -> anyhow::Result<Self> {
         let (client, commands) = (cluster.client()?, Commands::with(&lesson::files())?);
         let (cluster, manifests) = (Mutex::new(cluster), SAMPLE.to_owned());
         Ok(Self { cluster, client, senses, commands, users: None, lesson: None, awaited: None, manifests })
     }
 
-    /// Carries out each act, and tells the surroundings, until nobody can ask any more.
+    /// Performs each requested action and publishes the environment, until the request channel closes.
     pub async fn work(mut self, mut asked: mpsc::Receiver<ActRequest>, shown: &watch::Sender<Surroundings>) {
         loop {
             let is_busy = self.users.is_some() || self.lesson.is_some() || self.commands.is_busy();
@@ -72,7 +73,7 @@ impl<'a> Hands<'a> {
                     let Some((act, answer)) = next else { return };
                     let done = self.act(act).await.map_err(|error| format!("{error:#}"));
                     self.senses.acted.notify_one();
-                    // The browser may have left.
+                    // The browser may have disconnected.
                     answer.send(done).ok();
                 }
                 Ok(()) = self.senses.processes.changed() => {}
@@ -87,8 +88,8 @@ impl<'a> Hands<'a> {
         }
     }
 
-    async fn act(&mut self, act: Act) -> anyhow::Result<String> {
-        match act {
+    async fn act(&mut self, action: Act) -> anyhow::Result<String> {
+        match action {
             Act::Inject(fault, name) => {
                 let receipt = self.inject(&fault, name).await?;
                 let is_it = |deed| matches!(deed, Deed::Fault(_)) && receipt.starts_with("kill controller-");
@@ -97,7 +98,7 @@ impl<'a> Hands<'a> {
             }
             Act::Heal(name) => {
                 let receipts = self.heal(name).await;
-                ensure!(!receipts.is_empty(), "there is no such fault any more");
+                ensure!(!receipts.is_empty(), "the fault is no longer active");
                 Ok(receipts.join("\n"))
             }
             Act::Run(line, words) => {
@@ -109,13 +110,13 @@ impl<'a> Hands<'a> {
             }
             Act::Kill(id) => self.kill(|command| command.id == id),
             Act::Load(service) => self.load(service).await.map(|()| String::new()),
-            Act::Lesson(act, typed) => self.follow(act, typed).await.map(|()| String::new()),
+            Act::Lesson(action, typed) => self.follow(action, typed).await.map(|()| String::new()),
         }
     }
 
     async fn inject(&self, fault: &Fault, name: Option<String>) -> anyhow::Result<String> {
-        ensure!(!fault.is_attended(), "type this fault as a command: fault {} --help", fault.name());
-        // The client to cut off needs a kubeconfig that leads over the links.
+        ensure!(!fault.is_attended(), "this fault must be run as a command: fault {} --help", fault.name());
+        // A client can be partitioned only if its kubeconfig routes through the link proxies.
         self.cluster.lock().await.client_kubeconfig(0)?;
         let commands = squall_lab::faults::Commands::default();
         let scene = Scene { cluster: &self.cluster, client: &self.client, commands: &commands, slot: 0 };
@@ -130,10 +131,10 @@ impl<'a> Hands<'a> {
         Ok(format!("{fault}: {}", active.victims().join(", ")))
     }
 
-    /// Heals the faults with a name, or all, and returns their receipts.
+    /// Heals the faults with this name, or all faults, and returns a message for each.
     async fn heal(&mut self, name: Option<String>) -> Vec<String> {
         let cluster = self.cluster.get_mut();
-        // A killed node is two members.
+        // A killed node consists of two members: its kubelet and its runtime.
         let node = name.as_ref().filter(|name| name.starts_with("node-")).and_then(|node| cluster.named(node).ok());
         let names = node.map_or(vec![name], |members| members.iter().map(|member| Some(member.to_string())).collect());
         let mut healed = Vec::new();
@@ -160,7 +161,7 @@ impl<'a> Hands<'a> {
         let (film, whole) = (self.senses.film, format!("{namespace}/{name}"));
         let address = || film.look(|picture| picture.service(&whole).map(|service| service.address.clone()));
         if address().is_none() {
-            // The film may be a little behind.
+            // The timeline may lag slightly behind the apiserver.
             let found = Api::<Service>::new(self.client.clone(), namespace).get(name).await?;
             film.reaches(parse_resource_version(&found.metadata.resource_version)?).await;
         }
@@ -169,7 +170,7 @@ impl<'a> Hands<'a> {
         Ok(())
     }
 
-    /// Does what the reader of a lesson asks for.
+    /// Performs a lesson action.
     async fn follow(&mut self, act: Lesson, typed: Option<String>) -> anyhow::Result<()> {
         match (act, self.lesson) {
             (Lesson::Begin, _) => {
@@ -188,7 +189,7 @@ impl<'a> Hands<'a> {
                 Ok(())
             }
             (Lesson::Do, Some(mut lesson)) => {
-                let deed = lesson.press().context("this step is under way, or has to be set up again")?;
+                let deed = lesson.press().context("this step is in progress, or needs to be set up again")?;
                 if deed == Deed::Test {
                     self.manifests = typed.map_or(Ok(SAMPLE.to_owned()), |path| found(path.trim()))?;
                 }
@@ -209,7 +210,7 @@ impl<'a> Hands<'a> {
         Ok(())
     }
 
-    /// Removes what a lesson makes, and heals what it breaks.
+    /// Deletes the objects that a lesson creates, and heals its faults.
     async fn clear(&mut self, course: Course) -> anyhow::Result<()> {
         self.awaited = None;
         match course {
@@ -237,22 +238,22 @@ impl<'a> Hands<'a> {
     }
 
     fn run(&mut self, line: &str) -> anyhow::Result<u64> {
-        let Ok(Act::Run(line, words)) = command(line) else { bail!("{line:?} is no command") };
+        let Ok(Act::Run(line, words)) = command(line) else { bail!("invalid command {line:?}") };
         self.commands.run(self.cluster.get_mut(), line, words)
     }
 
-    /// Moves the lesson on.
+    /// Advances the lesson.
     async fn teach(&mut self, around: &Surroundings) {
         let Some(mut lesson) = self.lesson else { return };
         let awaited = around.commands.iter().find(|command| Some(command.id) == self.awaited);
-        // It would also remove what the first step creates.
+        // Wait for the cleanup to finish, or it would also delete what the first step creates.
         if awaited.is_some_and(|command| command.line == CLEAN_UP && command.code.is_none()) {
             return;
         }
         let step = lesson.step;
         let has_failed = awaited.is_some_and(|command| command.code.is_some_and(|code| code != 0));
         let deed = self.senses.film.look(|picture| lesson.look(picture, around));
-        // The command of a step that is done may end as it likes.
+        // Once a step is complete, the exit code of its command no longer matters.
         let is_done = lesson.step != step || deed.is_some();
         if is_done {
             self.awaited = None;
@@ -265,18 +266,19 @@ impl<'a> Hands<'a> {
             None => Ok(()),
         };
         if let Err(error) = done {
-            tracing::debug!(error = format!("{error:#}"), "a step of the lesson is not done");
+            tracing::debug!(error = format!("{error:#}"), "a lesson step failed");
             lesson.fail();
             self.awaited = None;
         }
         self.lesson = Some(lesson);
     }
 
-    /// Returns the present, and notes it in the history.
+    /// Returns the current environment, and records it in the history.
     fn look(&mut self) -> Surroundings {
         let Senses { film, history, processes, answers, .. } = &self.senses;
         let (time, mut around) = (now(), processes.borrow().clone());
-        // A look at the members may wait for those that do not answer. A kill is to show at once.
+        // Polling can block on unresponsive members. Read the process states directly, so that a kill shows
+        // immediately.
         around.members.iter_mut().for_each(|one| one.state = self.cluster.get_mut().state(one.member).0);
         around.answers = answers.borrow().clone();
         around.load = self.users.as_ref().map(|users| Load { service: users.service.clone(), ..Load::default() });
@@ -298,7 +300,7 @@ fn now() -> i64 {
     Timestamp::now().as_millisecond()
 }
 
-/// Returns the whole path of a file or a folder that the reader names: commands run in another folder.
+/// Resolves a path that the user entered to an absolute path, because commands run in a different directory.
 fn found(path: &str) -> anyhow::Result<String> {
     let here = std::env::current_dir()?;
     let whole = here.join(path).canonicalize().with_context(|| format!("looking for {path} in {}", here.display()))?;

@@ -1,7 +1,7 @@
-//! Lessons that wait for their reader. Each step describes a state of the cluster that lasts until the reader acts; it is
-//! done when the state of the next step holds.
+//! Interactive lessons.
 //!
-//! `chapter` and `manifests` are the two lessons.
+//! Each step describes a cluster state that lasts until the user acts. A step is complete when the state of the next
+//! step holds. `chapter` and `manifests` are the two lessons.
 
 mod chapter;
 mod manifests;
@@ -14,7 +14,7 @@ pub use chapter::{CLEAN_UP, UPDATE, files, obstacle};
 pub use manifests::{SAMPLE, test};
 
 impl Course {
-    /// Returns its steps. The last one has nothing to do.
+    /// Returns the steps of the lesson. The last step has no button.
     pub const fn steps(self) -> &'static [Step] {
         match self {
             Self::Chapter => chapter::STEPS,
@@ -26,67 +26,67 @@ impl Course {
 /// A step of a lesson.
 #[derive(Debug)]
 pub struct Step {
-    /// Whether the cluster is as the text says.
+    /// Whether the cluster is in the state that the text describes.
     pub holds: fn(&Picture, &Surroundings) -> bool,
     pub title: Text,
-    /// It describes the state, and gives the reason for the next deed.
+    /// Describes the state, and explains the next action.
     pub text: Text,
-    /// The words on its button, and what it does.
+    /// The label and action of the step's button.
     pub button: Option<(Text, Deed)>,
 }
 
 /// The action of a step's button.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Deed {
-    /// It runs a command.
+    /// Run a command.
     Run(&'static str),
-    /// It tests the manifests that the reader names.
+    /// Test the manifests that the user entered.
     Test,
-    /// It sends requests to a service.
+    /// Send requests to a Service.
     Load(&'static str),
-    /// It kills the command with this line.
+    /// Kill the command with this command line.
     Kill(&'static str),
-    /// It injects a fault.
+    /// Inject a fault.
     Fault(&'static str),
-    /// It heals all faults.
+    /// Heal all faults.
     Heal,
 }
 
-/// How far a lesson is.
+/// The progress of a lesson.
 #[derive(Debug, Clone, Copy)]
 pub struct Progress {
     pub course: Course,
-    /// The step whose state the cluster had last; `None` until it is cleared for the first.
+    /// The last step whose state the cluster reached. `None` until the cleanup before the first step is done.
     reached: Option<usize>,
-    /// The step that the reader sees. Those before it are done without asking.
+    /// The step that the user sees. Earlier steps are performed automatically.
     pub step: usize,
     phase: Phase,
 }
 
 impl Progress {
-    /// A lesson that is set up for a step, while its objects are being removed.
+    /// Starts setting up a lesson for `step`, while the lesson's old objects are being deleted.
     pub const fn towards(course: Course, step: usize) -> Self {
         Self { course, reached: None, step, phase: Phase::Doing }
     }
 
-    /// Returns what the reader's step waits for.
+    /// Returns what the user's step is waiting for.
     pub fn phase(&self) -> Phase {
         if self.reached == Some(self.step) { self.phase } else { Phase::SettingUp }
     }
 
-    /// Whether the last step is reached.
+    /// Returns whether the last step has been reached.
     pub fn is_over(&self) -> bool {
         self.reached.is_some_and(|reached| reached + 1 == self.course.steps().len())
     }
 
-    /// Presses the button. Returns its deed, or `None` if it is not the time for it.
+    /// Presses the step's button. Returns its action, or `None` if the button is not active.
     pub fn press(&mut self) -> Option<Deed> {
         let (_, deed) = self.course.steps().get(self.reached?)?.button.filter(|_| self.phase == Phase::Reading)?;
         self.phase = Phase::Doing;
         Some(deed)
     }
 
-    /// The reader has done something by hand. If that is the deed of the step, it counts as its button.
+    /// Records that the user did something manually. If it matches the step's action, it counts as pressing the button.
     pub fn notice(&mut self, is_it: impl Fn(Deed) -> bool) {
         let mut pressed = *self;
         if pressed.press().is_some_and(is_it) {
@@ -94,15 +94,15 @@ impl Progress {
         }
     }
 
-    /// The deed has failed: the reader decides how it goes on.
+    /// Records that the step's action failed. The user decides how to continue.
     pub fn fail(&mut self) {
         (self.reached, self.phase) = (Some(self.step), Phase::Astray);
     }
 
-    /// Looks at the cluster. Returns a deed that is to be done without the reader.
+    /// Updates the progress from the cluster state. Returns an action to perform automatically, if any.
     pub fn look(&mut self, picture: &Picture, around: &Surroundings) -> Option<Deed> {
         let holds = |step: usize| self.course.steps().get(step).is_some_and(|step| (step.holds)(picture, around));
-        // A step may have nothing left to do.
+        // Skip steps that are already complete.
         if let Some(next) = (self.reached.map_or(0, |reached| reached + 1)..).take_while(|step| holds(*step)).last() {
             (self.reached, self.step, self.phase) = (Some(next), self.step.max(next), Phase::Reading);
         } else if self.phase != Phase::Doing && !self.is_over() {
@@ -112,7 +112,7 @@ impl Progress {
     }
 }
 
-/// Returns the last command that begins with these words.
+/// Returns the last command that starts with `prefix`.
 fn last<'a>(around: &'a Surroundings, words: &str) -> Option<&'a Command> {
     around.commands.iter().rev().find(|command| command.line.starts_with(words))
 }

@@ -1,4 +1,4 @@
-//! The card of a thing on the stage: why it is as it is, and what can be done to it.
+//! The popup card for an element of the cluster diagram: its state, and the actions available for it.
 
 use maud::{Markup, html};
 use serde_json::json;
@@ -13,39 +13,39 @@ use crate::language::{Text, say};
 use crate::picture::{App, Node, Pod, Service, Stage, repository};
 use crate::surroundings::shown_as;
 
-/// The image of the chapter, and its versions.
+/// The example image, and its versions.
 const CHAPTER: &str = "luksa/kubia";
 const VERSIONS: [(&str, Text); 4] = [
     ("v1", ["Roll out v1", "v1 롤아웃"]),
     ("v2", ["Roll out v2", "v2 롤아웃"]),
-    ("v3", ["Roll out v3, which breaks", "v3 롤아웃 (버그 있음)"]),
+    ("v3", ["Roll out v3 (broken)", "v3 롤아웃 (버그 있음)"]),
     ("v4", ["Roll out v4", "v4 롤아웃"]),
 ];
 
-/// The faults for a process, each with the roles that can have it.
+/// The process faults, each with the roles that it applies to.
 const ANY: &[Role] = &[Role::Apiserver, Role::ControllerManager, Role::Kubelet];
 const FAULTS: [(&str, Text, &[Role]); 11] = [
     ("kill", ["Kill", "강제 종료"], ANY),
     ("pause", ["Freeze", "일시 정지"], ANY),
     ("cut", ["Cut off", "네트워크 차단"], ANY),
-    ("slow", ["Slow its lines", "네트워크 지연"], ANY),
+    ("slow", ["Delay its network", "네트워크 지연"], ANY),
     ("terminate", ["Shut down", "정상 종료"], ANY),
     ("restart", ["Restart", "재시작"], ANY),
     ("slowDisk", ["Slow its disk", "디스크 지연"], &[Role::Apiserver]),
     ("fullDisk", ["Fill its disk", "디스크 가득 채우기"], &[Role::Apiserver]),
-    ("tear", ["Kill it in a write", "쓰기 도중 강제 종료"], &[Role::Apiserver]),
-    ("hold", ["Hold back its events", "watch 이벤트 보류"], &[Role::ControllerManager]),
+    ("tear", ["Kill during a write", "쓰기 도중 강제 종료"], &[Role::Apiserver]),
+    ("hold", ["Hold back watch events", "watch 이벤트 보류"], &[Role::ControllerManager]),
     ("clock", ["Skew its clock", "시간 오차 주입"], &[Role::Apiserver, Role::ControllerManager]),
 ];
 
-/// A card before it is drawn.
+/// The contents of a card.
 struct Card {
     title: String,
     about: Markup,
     acts: Markup,
 }
 
-/// The card of a thing, as its element names it, with what `why` says about it.
+/// Renders the card for the element `thing`, with the explanation from `why` if there is one.
 pub fn card(scene: &Scene<'_>, thing: &str, answer: Option<&Answer>) -> Markup {
     let picture = scene.picture;
     let found = match thing.split_once('/').unwrap_or((thing, "")) {
@@ -60,13 +60,13 @@ pub fn card(scene: &Scene<'_>, thing: &str, answer: Option<&Answer>) -> Markup {
     html! {
         div id="card-all" {
             @match found {
-                None => h2 id="card-title" { (scene.text(["It is gone.", "더 이상 존재하지 않습니다."])) },
+                None => h2 id="card-title" { (scene.text(["This no longer exists.", "더 이상 존재하지 않습니다."])) },
                 Some(Card { title, about, acts }) => {
                     h2 id="card-title" { (title) }
                     (about)
                     @if let Some(answer) = answer {
                         p lang="en" { "It " (answer.says) "." }
-                        @if let Some(remedy) = answer.remedy() { p.soft lang="en" { "To mend it, " (remedy) "." } }
+                        @if let Some(remedy) = answer.remedy() { p.soft lang="en" { "To fix this, " (remedy) "." } }
                     }
                     @if scene.can_act() { div.acts { (acts) } }
                 },
@@ -79,7 +79,7 @@ fn of_member(name: &str, scene: &Scene<'_>) -> Option<Card> {
     let one = scene.around.members.iter().find(|one| one.member.to_string() == name)?;
     let says = match (Part::of(one, scene), one.member.role) {
         (Part::Leader, Role::Apiserver) => [
-            "It leads the store: it orders each write, and answers when a majority has it on disk.",
+            "It is the Raft leader: it orders writes, and responds once a majority has them on disk.",
             "스토어의 리더입니다. 모든 쓰기의 순서를 정하고, 과반수가 디스크에 기록하면 응답합니다.",
         ],
         (Part::Leader, _) => [
@@ -87,21 +87,21 @@ fn of_member(name: &str, scene: &Scene<'_>) -> Option<Card> {
             "Lease를 보유하고 있어 컨트롤러와 스케줄러를 실행합니다.",
         ],
         (Part::Follower, _) => [
-            "It keeps a copy of the store, and can be elected.",
+            "It keeps a replica of the store, and can be elected leader.",
             "스토어의 복제본을 유지하며 리더로 선출될 수 있습니다.",
         ],
         (Part::Standby, _) => {
             ["It takes over when the leader stops renewing its Lease.", "리더가 Lease를 갱신하지 못하면 이어받습니다."]
         }
         (Part::Adrift, _) => [
-            "It runs, and reaches no leader that a majority follows.",
+            "It is running, but cannot reach a leader with a quorum.",
             "실행 중이지만 과반수가 따르는 리더에 연결되지 않습니다.",
         ],
         (Part::Frozen, _) => [
             "Its process is frozen. Its connections stay open.",
             "프로세스가 멈춰 있습니다. 연결은 열린 채로 남습니다.",
         ],
-        (Part::Down, _) => ["Its process has ended.", "프로세스가 종료되었습니다."],
+        (Part::Down, _) => ["Its process has exited.", "프로세스가 종료되었습니다."],
     };
     let (term, lag) = (one.status.as_ref().map(|status| status.term), one.lag);
     let about = html! {
@@ -111,7 +111,7 @@ fn of_member(name: &str, scene: &Scene<'_>) -> Option<Card> {
     Some(Card { title: name.to_owned(), about, acts: faults(name, one.member.role, one.state, scene) })
 }
 
-/// The faults that a member or a node has, and those that it can get.
+/// Renders the active faults of a member or node, and buttons to inject more.
 fn faults(name: &str, role: Role, state: ProcessState, scene: &Scene<'_>) -> Markup {
     let is_possible = |(word, _, roles): &&(&str, Text, &[Role])| {
         roles.contains(&role) && (scene.around.has_links || !matches!(*word, "cut" | "slow"))
@@ -150,9 +150,9 @@ fn of_link(ends: [&str; 2], scene: &Scene<'_>) -> Card {
     let mut own: Vec<_> = faults_on(ends, scene).map(|(fault, _)| fault).collect();
     let about = html! {
         @for fault in &own { p { (described(fault, scene)) } }
-        @if own.is_empty() { p { (scene.text(["It carries everything.", "정상적으로 연결되어 있습니다."])) } }
+        @if own.is_empty() { p { (scene.text(["The link is healthy.", "정상적으로 연결되어 있습니다."])) } }
         @if !scene.around.has_links {
-            p.soft { (scene.text(["Lines can be cut in a cluster that was created with ", "연결을 끊으려면 클러스터를 이렇게 만드세요: "])) code { "squall cluster up --links" } }
+            p.soft { (scene.text(["To cut links, create the cluster with ", "연결을 끊으려면 클러스터를 이렇게 만드세요: "])) code { "squall cluster up --links" } }
         }
     };
     own.dedup_by_key(|fault| whole(&fault.name).to_owned());
@@ -170,7 +170,7 @@ fn of_link(ends: [&str; 2], scene: &Scene<'_>) -> Card {
 
 fn of_users(scene: &Scene<'_>) -> Card {
     let says = [
-        "They ask one service at a steady rate, and never try again.",
+        "They send requests to one Service at a steady rate, without retries.",
         "한 서비스에 일정한 속도로 요청을 보내며, 재시도하지 않습니다.",
     ];
     let acts = html! { @for service in services(scene.picture).take(100) { (load(service, scene)) } };
@@ -187,7 +187,7 @@ fn of_service(service: &Service, scene: &Scene<'_>) -> Card {
     Card { title: place(&service.namespace, &service.name), about, acts: load(service, scene) }
 }
 
-/// The button that begins or ends the requests to a service.
+/// Renders the button that starts or stops the requests to a Service.
 fn load(service: &Service, scene: &Scene<'_>) -> Markup {
     let (whole, name) = (format!("{}/{}", service.namespace, service.name), place(&service.namespace, &service.name));
     match &scene.asked {
@@ -231,8 +231,8 @@ fn of_pod(pod: &Pod, scene: &Scene<'_>) -> Card {
     let name = format!("pod/{}", pod.name);
     let about = html! {
         p { span.version.(pods::colour(&pod.version)) { (pod.version) } " " (pod.says) @if !pod.node.is_empty() { " · " (pod.node) } }
-        @if pods::errs(pod, scene) { p.bad { (scene.text(["It answers users with errors.", "사용자 요청에 오류로 응답합니다."])) } }
-        @if scene.around.is_down(&pod.node) { p.bad { (scene.text(["Its node is down, whatever its status says.", "상태 표시와 달리 노드가 다운되어 있습니다."])) } }
+        @if pods::errs(pod, scene) { p.bad { (scene.text(["It responds to requests with errors.", "사용자 요청에 오류로 응답합니다."])) } }
+        @if scene.around.is_down(&pod.node) { p.bad { (scene.text(["Its node is down, although its status may not show it yet.", "상태 표시와 달리 노드가 다운되어 있습니다."])) } }
     };
     let verbs = [(["Delete", "삭제"], "delete"), (["Logs", "로그"], "logs"), (["Describe", "상세 정보"], "describe")];
     let acts = html! { @for (text, verb) in verbs { (run(text, &[verb, &name, "-n", &pod.namespace], scene)) } };
@@ -262,8 +262,8 @@ fn of_app(app: &App<'_>, scene: &Scene<'_>) -> Card {
             _ => {},
         }
         @if !matches!(app.kind, "DaemonSet" | "Job" | "CronJob") {
-            (does(["One pod more", "파드 늘리기"], &["scale"], &[&replicas(1)]))
-            (does(["One pod less", "파드 줄이기"], &["scale"], &[&replicas(-1)]))
+            (does(["Scale up", "파드 늘리기"], &["scale"], &[&replicas(1)]))
+            (does(["Scale down", "파드 줄이기"], &["scale"], &[&replicas(-1)]))
         }
         (does(["Describe", "상세 정보"], &["describe"], &[]))
     };
@@ -275,13 +275,14 @@ fn of_app(app: &App<'_>, scene: &Scene<'_>) -> Card {
     }
 }
 
-/// A button that runs a command.
+/// Renders a button that runs a command.
 fn run(text: Text, words: &[&str], scene: &Scene<'_>) -> Markup {
     let line = line(words);
     html! { form method="post" action="do" { button name="run" value=(line) title={ "squall " (line) } { (scene.text(text)) } } }
 }
 
-/// Joins words that may be names which others chose. Only a zero byte cannot be quoted, and no name has one.
+/// Joins arguments with shell quoting, because they may contain untrusted names. Only a NUL byte cannot be quoted, and
+/// no name contains one.
 fn line(words: &[&str]) -> String {
     shlex::try_join(words.iter().copied()).unwrap_or_default()
 }
@@ -292,7 +293,7 @@ mod tests {
 
     #[test]
     fn every_fault_of_the_lab_is_on_a_card() {
-        // Those at the API need more words than a victim.
+        // API faults need more parameters than a victim.
         for row in squall_lab::faults::all().into_iter().filter(|row| row.word != "api") {
             assert!(FAULTS.iter().any(|(word, ..)| *word == row.word), "{}", row.word);
         }

@@ -1,4 +1,4 @@
-//! The commands that were run from the page, and the latest events.
+//! Renders the commands that were run from the UI, and the latest events.
 
 use std::cmp::Reverse;
 
@@ -12,7 +12,7 @@ use crate::surroundings::Command;
 
 const EVENTS: usize = 12;
 
-/// Each command with the end of its output, newest first.
+/// Renders each command with the tail of its output, newest first.
 pub fn commands(scene: &Scene<'_>) -> Region {
     let shown = scene.around.commands.iter().rev().filter(|_| scene.can_act());
     let item = |command: &Command| {
@@ -22,7 +22,7 @@ pub fn commands(scene: &Scene<'_>) -> Region {
     Region { id: "commands", items: shown.map(item).collect() }
 }
 
-/// A command with the end of its output.
+/// Renders a command with the tail of its output.
 pub fn of_command(command: &Command, scene: &Scene<'_>) -> Markup {
     html! {
         div.line {
@@ -38,7 +38,7 @@ pub fn of_command(command: &Command, scene: &Scene<'_>) -> Markup {
     }
 }
 
-/// The latest events, newest first.
+/// Renders the latest events, newest first.
 pub fn events(scene: &Scene<'_>) -> Region {
     let mut events: Vec<&Event> = scene.picture.events.values().collect();
     if events.len() > EVENTS {

@@ -1,4 +1,4 @@
-//! The frame of the page. Everything in it that changes is a region, which the live stream or a recording fills.
+//! The page skeleton. Every part that changes is a region, which the live stream or a recording fills in.
 
 use maud::{DOCTYPE, Markup, html};
 
@@ -6,22 +6,22 @@ use super::pods::legend;
 use super::{Audience, Seat};
 use crate::language::Language;
 
-/// How the page comes to the browser.
+/// How the page is delivered to the browser.
 #[derive(Debug, Clone, Copy)]
 pub enum Delivery<'a> {
-    /// From the server. The link that only watches is for a driver to hand on.
+    /// From the server. An admin can share the read-only link.
     Served { gallery: &'a str },
-    /// As one file, with these styles and scripts in it, and this policy for them.
+    /// As a single file, with these inline styles and scripts and this content security policy.
     File { inside: &'a Markup, policy: &'a str },
 }
 
-/// The whole page, with empty regions.
+/// Renders the whole page, with empty regions.
 #[must_use]
 pub fn document(audience: Audience, delivery: Delivery<'_>) -> Markup {
     let Audience { language, seat } = audience;
     let is_file = matches!(delivery, Delivery::File { .. });
     let lost = [
-        "The connection to squall is lost. If it has ended, start it again and open its new link.",
+        "Lost the connection to squall. If it has exited, restart it and open the new link.",
         "squall과 연결이 끊어졌습니다. 종료되었다면 다시 실행한 뒤 새 링크를 여세요.",
     ];
     html! {
@@ -68,7 +68,7 @@ fn menu(Audience { language, seat }: Audience, delivery: Delivery<'_>) -> Markup
             }
             @if let Delivery::Served { gallery } = delivery {
                 @if seat == Seat::Driver {
-                    a id="gallery" href=(gallery) target="_blank" { (language.of(["Link to watch", "보기 전용 링크"])) }
+                    a id="gallery" href=(gallery) target="_blank" { (language.of(["Read-only link", "보기 전용 링크"])) }
                     a href={ "recording?lang=" (language.of(["en", "ko"])) } download { (language.of(["Save recording", "녹화 저장"])) }
                 }
                 a href={ "?lang=" (language.of(["ko", "en"])) } lang=(language.of(["ko", "en"])) { (language.of(["한국어", "English"])) }
@@ -100,18 +100,18 @@ fn side(language: Language, seat: Seat) -> Markup {
     }
 }
 
-/// The buttons of the film, and its slider with the marks.
+/// Renders the timeline's buttons and slider.
 fn film(language: Language, is_file: bool) -> Markup {
     let button = |id: &str, sign: &str, words| {
         html! { button id=(id) title=(language.of(words)) aria-label=(language.of(words)) { (sign) } }
     };
     html! {
         footer id="film" {
-            (button("earlier", "⇤", ["the mark before ([)", "이전 마커 ([)"]))
+            (button("earlier", "⇤", ["previous mark ([)", "이전 마커 ([)"]))
             (button("previous", "‹", ["one step back (←)", "한 단계 뒤로 (←)"]))
-            (button("play", "", ["play or stop (space)", "재생/정지 (스페이스)"]))
-            (button("next", "›", ["one step on (→)", "한 단계 앞으로 (→)"]))
-            (button("later", "⇥", ["the next mark (])", "다음 마커 (])"]))
+            (button("play", "", ["play or pause (space)", "재생/정지 (스페이스)"]))
+            (button("next", "›", ["one step forward (→)", "한 단계 앞으로 (→)"]))
+            (button("later", "⇥", ["next mark (])", "다음 마커 (])"]))
             div id="track" {
                 input id="revision" type="range" min="0" max="0" value="0" aria-label=(language.of(["moment", "시점"]));
                 div id="marks" {}

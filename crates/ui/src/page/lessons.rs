@@ -1,4 +1,4 @@
-//! The current step of a lesson, or the lessons to choose from.
+//! Renders the current step of a lesson, or the list of lessons.
 
 use maud::{Markup, html};
 
@@ -8,7 +8,7 @@ use super::region::Region;
 use crate::lesson::{Deed, Step};
 use crate::surroundings::{Course, Phase};
 
-/// The lesson, or the buttons that begin one.
+/// Renders the running lesson, or the buttons that start one.
 pub fn region(scene: &Scene<'_>) -> Region {
     let (course, phase) = scene.around.course;
     let content = match scene.around.lesson.and_then(|number| Some((number, course.steps().get(number)?))) {
@@ -30,7 +30,7 @@ fn choice(scene: &Scene<'_>) -> Markup {
         div.choice {
             h2 { (scene.text(["Click anything to break it, or take a lesson", "무엇이든 눌러 장애를 내거나 실습해 보세요"])) }
             (scene.button("", ("lesson", "begin"), scene.text(["Why a Deployment beats rolling-update", "rolling-update보다 디플로이먼트가 나은 이유"])))
-            p.soft { (scene.text(["It first deletes the service and the Deployment kubia, and heals all faults.", "시작할 때 kubia 서비스와 디플로이먼트를 지우고 모든 장애를 복구합니다."])) }
+            p.soft { (scene.text(["This first deletes the Service and Deployment named kubia, and heals all faults.", "시작할 때 kubia 서비스와 디플로이먼트를 지우고 모든 장애를 복구합니다."])) }
             (scene.button("", ("lesson", "test"), scene.text(["What would my users have seen?", "내 사용자는 무엇을 겪게 될까?"])))
         }
     }
@@ -47,10 +47,10 @@ fn of_step(step: &Step, phase: Phase, scene: &Scene<'_>) -> Markup {
     html! {
         @match phase {
             Phase::Reading => p { (scene.text(step.text)) },
-            // The text describes what was before the button.
+            // The text describes the state before the button was pressed.
             Phase::Doing => p.soft { (scene.text(step.text)) },
             Phase::SettingUp => p.soft { (scene.text(["The cluster is being set up for this step…", "이 단계에 맞게 클러스터를 준비하는 중…"])) },
-            Phase::Astray => p.bad { (scene.text(["Things have moved on, and are not as this step needs them.", "상태가 바뀌어 이 단계를 이어 갈 수 없습니다."])) },
+            Phase::Astray => p.bad { (scene.text(["The cluster is no longer in the state that this step needs.", "상태가 바뀌어 이 단계를 이어 갈 수 없습니다."])) },
         }
         @if let Some((words, deed)) = step.button.filter(|_| matches!(phase, Phase::Reading | Phase::Doing)) {
             @if let Deed::Run(line) = deed { p { code { "$ squall " (line) } } }
@@ -71,7 +71,7 @@ fn of_step(step: &Step, phase: Phase, scene: &Scene<'_>) -> Markup {
     }
 }
 
-/// The answer of `squall test`, which takes the stage in its lesson.
+/// Renders the output of `squall test`, which replaces the cluster diagram during its lesson.
 pub fn answer(scene: &Scene<'_>) -> Region {
     let is_taught = scene.around.lesson.is_some() && scene.around.course.0 == Course::Manifests;
     let tests = scene.around.commands.iter().rev().filter(|command| is_taught && command.line.starts_with("test "));

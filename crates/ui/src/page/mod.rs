@@ -1,9 +1,9 @@
-//! The web page, made of a picture and its surroundings by pure functions.
+//! Renders the web page from a [`ClusterView`] and its [`Environment`], using pure functions.
 //!
-//! `document` is the frame, which is sent once; `region` finds what changed since. The stage has the control `plane`, the
-//! `nodes` with their `pods`, and the `wires` to them and to the users; below it is the `strip` of requests. Beside it stand
-//! `lessons`, `workloads`, the `console`, and in the past the `write`. A `card` has what can be done to a thing. All text is
-//! escaped by `maud`.
+//! `document` is the page skeleton, which is sent once, and `region` computes what has changed since. The cluster
+//! diagram shows the control `plane`, the `nodes` with their `pods`, and the `wires` between them. Below the diagram is
+//! the `request_chart`. The sidebar has `lessons`, `workloads`, the `console`, and, for a past revision, the `write`
+//! that produced it. A `card` is a popup with the actions for one element. `maud` escapes all text.
 
 mod card;
 mod console;
@@ -34,32 +34,32 @@ pub use card::card;
 pub use document::{Delivery, document};
 pub use region::{Region, Sent};
 
-/// The rights of a browser.
+/// The access level of a browser.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Seat {
-    /// It may do what the cluster's administrator may.
+    /// Can do everything that a cluster administrator can.
     Driver,
-    /// It sees no commands, values of fields or messages, which may have secrets, and does nothing.
+    /// Cannot act, and does not see commands, field values or messages, which may contain secrets.
     Watcher,
 }
 
-/// The language and the rights of a browser.
+/// The language and access level of a browser.
 #[derive(Debug, Clone, Copy)]
 pub struct Audience {
     pub language: Language,
     pub seat: Seat,
 }
 
-/// The moment that is shown.
+/// The point in time that is shown.
 #[derive(Debug, Clone, Copy)]
 pub enum Moment<'a> {
     /// The present.
     Now,
-    /// The past, with the change that made it, and the changes that its author had not been shown.
+    /// A past revision, with the change that produced it and the changes that its author had not seen.
     Past(Option<&'a Change>, Option<&'a [Arc<Change>]>),
 }
 
-/// Everything that is drawn.
+/// Everything that is needed to render the page.
 pub struct Scene<'a> {
     picture: &'a Picture,
     around: &'a Surroundings,
@@ -67,19 +67,19 @@ pub struct Scene<'a> {
     language: Language,
     seat: Seat,
     apps: Vec<App<'a>>,
-    /// The service that users ask, and what became of their last requests.
+    /// The Service that is under load, and the results of its recent requests.
     asked: Option<(&'a Service, Recent<'a>)>,
 }
 
 impl<'a> Scene<'a> {
-    /// A picture with its surroundings.
+    /// Creates the context for a view and its environment.
     pub fn of(picture: &'a Picture, around: &'a Surroundings, moment: Moment<'a>, audience: Audience) -> Self {
         let load = around.load.as_ref();
         let asked = load.and_then(|load| Some((picture.service(&load.service)?, Recent::of(&load.periods))));
         Self { picture, around, moment, language: audience.language, seat: audience.seat, apps: picture.apps(), asked }
     }
 
-    /// Returns the regions of the page, with these marks on the strip.
+    /// Renders all regions of the page, with `marks` on the request chart and the slider.
     pub fn regions(&self, marks: &[Mark]) -> Vec<Region> {
         let mut regions = vec![
             plane::summary(self),
@@ -104,7 +104,7 @@ impl<'a> Scene<'a> {
         self.language.of(text)
     }
 
-    /// Whether the browser can change what it is shown.
+    /// Returns whether the browser can perform actions.
     fn can_act(&self) -> bool {
         self.seat == Seat::Driver && matches!(self.moment, Moment::Now)
     }
@@ -114,7 +114,7 @@ impl<'a> Scene<'a> {
         Sentence::of(app, self.around, asked.map(|(_, recent)| recent), self.language)
     }
 
-    /// A button that sends one field, for those who may.
+    /// Renders a button that submits one form field, if the browser can perform actions.
     fn button(&self, class: &str, (name, value): (&str, &str), words: &str) -> Markup {
         html! {
             @if self.can_act() { form method="post" action="do" { button class=(class) name=(name) value=(value) { (words) } } }
@@ -122,12 +122,12 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Names the namespace only if it is not the usual one.
+/// Formats `namespace/name`, omitting the `default` namespace.
 fn place(namespace: &str, name: &str) -> String {
     if namespace == "default" { name.to_owned() } else { format!("{namespace}/{name}") }
 }
 
-/// Returns a time in milliseconds since 1970 as the clock of this machine shows it.
+/// Formats a time in Unix milliseconds in this machine's time zone.
 fn clock(time: i64) -> String {
     let time = jiff::Timestamp::from_millisecond(time).unwrap_or_default();
     time.to_zoned_datetime(jiff::tz::TimeZone::system()).strftime("%H:%M:%S").to_string()

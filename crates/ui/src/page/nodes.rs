@@ -1,4 +1,4 @@
-//! The nodes with their pods. The more there are, the smaller they are drawn.
+//! Renders the nodes with their pods. Larger clusters are drawn with less detail.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -14,21 +14,21 @@ use crate::picture::{Counts, Node, Picture, Pod};
 /// The number of nodes in a group.
 const GROUP: usize = 100;
 
-/// How pods are drawn.
+/// The level of detail at which pods are drawn.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Scale {
-    /// Each with its version, and with a line to its service.
+    /// Each pod with its version, and with a line to its Service.
     Large,
-    /// Each as a small square that can be clicked.
+    /// Each pod as a small clickable square.
     Small,
-    /// As cells of their node.
+    /// Pods as cells inside their node.
     Dense,
-    /// As a bar for each group of nodes.
+    /// One bar for each group of nodes.
     Groups,
 }
 
 impl Scale {
-    /// Returns the scale that a cluster fits at.
+    /// Returns the level of detail that fits a cluster.
     pub fn of(picture: &Picture) -> Self {
         match (picture.nodes.len(), picture.pods.len()) {
             (..=6, ..=24) => Self::Large,
@@ -48,7 +48,7 @@ impl Scale {
     }
 }
 
-/// Every node, and the pods that have none yet.
+/// Renders every node, and the unscheduled pods.
 pub fn region(scene: &Scene<'_>) -> Region {
     let (picture, scale) = (scene.picture, Scale::of(scene.picture));
     let mut nodes: Vec<&Node> = picture.nodes.values().collect();
@@ -62,7 +62,7 @@ pub fn region(scene: &Scene<'_>) -> Region {
     }
     let mut on = |node: &str| drawn(pods.remove(node).unwrap_or_default(), scale, scene);
     let mut items: Vec<_> = nodes.iter().map(|node| of_node(node, &on(&node.name), scale, scene)).collect();
-    // Always there: where the items of a region are others than before, all are drawn anew.
+    // Always render this item, because a region is redrawn completely when its list of items changes.
     let waiting = html! {
         article.node.(scale.word()) id="unbound" hidden[picture.pods.values().all(|pod| !pod.node.is_empty())] {
             h3 { (scene.text(["no node yet", "노드 미배정"])) }
@@ -73,7 +73,7 @@ pub fn region(scene: &Scene<'_>) -> Region {
     Region { id: "nodes", items }
 }
 
-/// Sorts `node-10` after `node-9`.
+/// Returns a sort key that puts `node-10` after `node-9`.
 fn number(name: &str) -> (&str, Option<u64>) {
     name.rsplit_once('-').map_or((name, None), |(prefix, number)| (prefix, number.parse().ok()))
 }
@@ -82,13 +82,13 @@ fn drawn(mut pods: Vec<&Pod>, scale: Scale, scene: &Scene<'_>) -> Markup {
     if scale >= Scale::Dense {
         return cells(&Counts::of(pods.into_iter()));
     }
-    // A new pod does not push the others aside.
+    // Sort by age, so that a new pod does not move the others.
     pods.sort_by_key(|pod| pod.created);
     let app = |pod: &Pod| scene.apps.iter().find(|app| app.pods.iter().any(|own| std::ptr::eq(*own, pod)));
     html! { div.pods { @for pod in pods { (chip(pod, app(pod).map_or(&pod.name, |app| app.name), scene)) } } }
 }
 
-/// Returns the class of a node, and what is the matter with it.
+/// Returns the CSS class of a node, and its problem if it has one.
 pub fn state(node: &Node, scene: &Scene<'_>) -> (&'static str, Option<Text>) {
     let [runtime, kubelet] = [Role::Runtime, Role::Kubelet].map(|role| scene.around.state_on(&node.name, role));
     match (runtime, kubelet) {

@@ -1,4 +1,5 @@
-//! The control plane: the apiservers in the middle, the controller-managers beside them, and the faults in force.
+//! Renders the control plane, with the apiservers in the middle and the controller-managers on both sides, and the
+//! active faults.
 
 use std::collections::BTreeMap;
 
@@ -12,23 +13,23 @@ use crate::language::{Text, say};
 use crate::picture::PodState;
 use crate::surroundings::shown_as;
 
-/// More faults are only counted.
+/// The maximum number of faults that are listed. The rest are only counted.
 const FAULTS: usize = 8;
 
-/// The part that a member plays.
+/// The state of a control plane member.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Part {
     Leader,
     Follower,
     Standby,
-    /// It runs, and knows no leader.
+    /// Running, but without a known leader.
     Adrift,
     Frozen,
     Down,
 }
 
 impl Part {
-    /// Returns the part of a member.
+    /// Returns the state of a member.
     pub fn of(one: &Standing, scene: &Scene<'_>) -> Self {
         let leader = scene.around.leader(one.member.role).map(|leader| leader.member);
         match one.state {
@@ -43,21 +44,21 @@ impl Part {
         }
     }
 
-    /// Returns its class, and words for it in a role.
+    /// Returns the CSS class and the label for a member with this role.
     pub const fn words(self, role: Role) -> (&'static str, Text) {
         match self {
-            Self::Leader if matches!(role, Role::Apiserver) => ("leader", ["★ leads the store", "★ 스토어 리더"]),
-            Self::Leader => ("leader", ["★ leads the rollouts", "★ 컨트롤러 리더"]),
+            Self::Leader if matches!(role, Role::Apiserver) => ("leader", ["★ Raft leader", "★ 스토어 리더"]),
+            Self::Leader => ("leader", ["★ controller leader", "★ 컨트롤러 리더"]),
             Self::Follower => ("follower", ["follower", "팔로워"]),
             Self::Standby => ("standby", ["standby", "대기"]),
-            Self::Adrift => ("adrift", ["knows no leader", "리더 없음"]),
+            Self::Adrift => ("adrift", ["no leader", "리더 없음"]),
             Self::Frozen => ("frozen", ["‖ frozen", "‖ 일시 정지"]),
             Self::Down => ("dead", ["✕ down", "✕ 다운"]),
         }
     }
 }
 
-/// One line about the whole cluster.
+/// Renders a one-line summary of the cluster.
 pub fn summary(scene: &Scene<'_>) -> Region {
     let Scene { picture, around, language, .. } = *scene;
     let (ready, pods) = (picture.pods.values().filter(|pod| pod.state == PodState::Ready).count(), picture.pods.len());
@@ -67,13 +68,13 @@ pub fn summary(scene: &Scene<'_>) -> Region {
         span { (say!(language, "{up} of {nodes} nodes up", "노드 {nodes}대 중 {up}대 정상")) }
         span { (say!(language, "{ready} of {pods} pods ready", "파드 {pods}개 중 {ready}개 준비됨")) }
         @if !around.members.is_empty() && around.leader(Role::Apiserver).is_none() {
-            strong.bad { (scene.text(["No apiserver leads: nothing can change", "리더 apiserver 없음: 변경 불가"])) }
+            strong.bad { (scene.text(["No apiserver leader: writes are unavailable", "리더 apiserver 없음: 변경 불가"])) }
         }
     };
     Region::of_one("summary", &content)
 }
 
-/// The members of the control plane.
+/// Renders the members of the control plane.
 pub fn region(scene: &Scene<'_>) -> Region {
     let managers = |side: usize| {
         let own = scene.around.of_role(Role::ControllerManager).skip(side).step_by(2);
@@ -82,7 +83,7 @@ pub fn region(scene: &Scene<'_>) -> Region {
     let content = html! {
         h2 { (scene.text(["Control plane", "컨트롤 플레인"])) }
         @if scene.around.members.is_empty() {
-            p.soft { (scene.text(["Its processes are known only since this page runs.", "프로세스 상태는 이 페이지를 연 뒤부터만 기록됩니다."])) }
+            p.soft { (scene.text(["Process states are recorded only while the UI is running.", "프로세스 상태는 이 페이지를 연 뒤부터만 기록됩니다."])) }
         } @else {
             (managers(0))
             div id="apiservers" { @for one in scene.around.of_role(Role::Apiserver) { (member(one, scene)) } }
@@ -103,7 +104,7 @@ fn member(one: &Standing, scene: &Scene<'_>) -> Markup {
     }
 }
 
-/// The faults in force, each with a button that heals it.
+/// Renders the active faults, each with a button that heals it.
 pub fn faults(scene: &Scene<'_>) -> Region {
     let mut all: BTreeMap<String, &Injected> = BTreeMap::new();
     for fault in &scene.around.faults {
@@ -129,7 +130,7 @@ pub fn faults(scene: &Scene<'_>) -> Region {
     Region::of_one("faults", &content)
 }
 
-/// A fault with its effect so far.
+/// Renders a fault with its effect so far.
 pub fn described(fault: &Injected, scene: &Scene<'_>) -> Markup {
     html! {
         @if fault.link.is_none() { b { (shown_as(fault.member)) } " " }

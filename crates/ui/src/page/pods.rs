@@ -1,4 +1,4 @@
-//! Pods: the colour is the version, and how full one is drawn is its state.
+//! Renders pods. The color shows the version, and the fill shows the state.
 
 use std::fmt::Write;
 
@@ -8,23 +8,23 @@ use super::Scene;
 use crate::language::{Language, Text};
 use crate::picture::{self, Counts, Pod, PodState};
 
-/// The number of cells in a row, and the distance between two.
+/// The number of cells in a row, and the distance between cells.
 const ROW: usize = 10;
 const CELL: usize = 8;
 
-/// Returns the class that colours a version.
+/// Returns the CSS class for a version's color.
 pub fn colour(version: &str) -> String {
     if version.is_empty() { "unknown".to_owned() } else { format!("v{}", picture::colour(version)) }
 }
 
-/// Returns the word for a state.
+/// Returns the label for a state.
 pub const fn word(state: PodState) -> Text {
     match state {
         PodState::Ready => ["ready", "준비됨"],
         PodState::Unready => ["not ready", "준비 안 됨"],
-        PodState::Leaving => ["ending", "종료 중"],
+        PodState::Leaving => ["terminating", "종료 중"],
         PodState::Failing => ["failing", "오류"],
-        PodState::Ended => ["ended", "종료됨"],
+        PodState::Ended => ["finished", "종료됨"],
     }
 }
 
@@ -33,13 +33,13 @@ pub fn id(pod: &Pod) -> String {
     format!("pods/{}/{}", pod.namespace, pod.name)
 }
 
-/// Whether the last answer of a pod was an error.
+/// Returns whether the pod's last response was an error.
 pub fn errs(pod: &Pod, scene: &Scene<'_>) -> bool {
     let asked = scene.asked.as_ref().filter(|(service, _)| service.namespace == pod.namespace);
     asked.is_some_and(|(_, recent)| recent.pods.get(pod.name.as_str()) == Some(&false))
 }
 
-/// A pod that can be clicked. Below it stands its app, or its state if that is news.
+/// Renders a clickable pod. The caption is its app's name, or its state if the pod is not healthy.
 pub fn chip(pod: &Pod, app: &str, scene: &Scene<'_>) -> Markup {
     let errs = pod.state == PodState::Ready && errs(pod, scene);
     let caption = match pod.state {
@@ -57,13 +57,13 @@ pub fn chip(pod: &Pod, app: &str, scene: &Scene<'_>) -> Markup {
     }
 }
 
-/// Pods of which there are too many for an element each: one path has all of a version and a state.
+/// Renders pods compactly, with one SVG path for each combination of version and state.
 pub fn cells(counts: &Counts) -> Markup {
     let rows = counts.0.values().sum::<usize>().div_ceil(ROW).max(1);
     let mut places = 0..;
     let mut path = |count: usize| {
         places.by_ref().take(count).fold(String::new(), |mut path, place| {
-            // Writing to a string does not fail.
+            // Writing to a string cannot fail.
             write!(path, "M{} {}h5v5h-5z", place % ROW * CELL + 1, place / ROW * CELL + 1).ok();
             path
         })
@@ -75,7 +75,7 @@ pub fn cells(counts: &Counts) -> Markup {
     }
 }
 
-/// Pods as parts of a bar that has room for at least so many.
+/// Renders pods as segments of a bar that is at least `capacity` pods wide.
 pub fn bar(counts: &Counts, room: usize) -> Markup {
     let mut end = 0;
     let mut start = |count: usize| {
@@ -92,7 +92,7 @@ pub fn bar(counts: &Counts, room: usize) -> Markup {
     }
 }
 
-/// Explains the shapes of pods.
+/// Renders the legend for the pod shapes.
 pub fn legend(language: Language) -> Markup {
     html! {
         p.legend {

@@ -1,4 +1,5 @@
-//! The regions of the page. Each has an id and holds items with ids; a browser is sent only what changed.
+//! The regions of the page. Regions and their items have element IDs, so a browser is sent only the elements that
+//! changed.
 
 use std::collections::HashMap;
 
@@ -9,12 +10,12 @@ use maud::{Markup, html};
 pub struct Region {
     /// The id of its element.
     pub id: &'static str,
-    /// Its items in order: the id of each, which its markup has too, and its markup.
+    /// The items in order, each with its element ID and its markup.
     pub items: Vec<(String, Markup)>,
 }
 
 impl Region {
-    /// A region with one item, which has the id `ID-all`.
+    /// Creates a region with a single item, whose ID is `ID-all`.
     pub fn of_one(id: &'static str, content: &Markup) -> Self {
         let item = format!("{id}-all");
         let markup = html! { div id=(item) { (content) } };
@@ -27,7 +28,7 @@ impl Region {
     }
 }
 
-/// The elements that a browser has.
+/// The elements that a browser has received.
 #[derive(Debug, Default)]
 pub struct Sent {
     /// The ids of the items of each region.
@@ -36,9 +37,9 @@ pub struct Sent {
 }
 
 impl Sent {
-    /// Returns the elements that changed since the last time: the id and the markup of each.
+    /// Returns the ID and markup of each element that changed since the last call.
     pub fn news(&mut self, regions: Vec<Region>) -> Vec<(String, String)> {
-        let mut news = Vec::new();
+        let mut changed = Vec::new();
         for region in regions {
             let order: Vec<String> = region.items.iter().map(|(id, _)| id.clone()).collect();
             if self.order.get(region.id) == Some(&order) {
@@ -46,18 +47,18 @@ impl Sent {
                     let markup = markup.into_string();
                     if self.items.get(&id) != Some(&markup) {
                         self.items.insert(id.clone(), markup.clone());
-                        news.push((id, markup));
+                        changed.push((id, markup));
                     }
                 }
             } else {
-                news.push((region.id.to_owned(), region.whole()));
+                changed.push((region.id.to_owned(), region.whole()));
                 for id in self.order.insert(region.id, order).unwrap_or_default() {
                     self.items.remove(&id);
                 }
                 self.items.extend(region.items.into_iter().map(|(id, markup)| (id, markup.into_string())));
             }
         }
-        news
+        changed
     }
 }
 

@@ -1,4 +1,4 @@
-//! The requests of the last minute on a time axis, with the marks of what happened meanwhile.
+//! Renders the requests of the last minute as a chart, with marks for the events in that time.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt::Write;
@@ -15,15 +15,15 @@ use crate::marks::{Mark, What};
 use crate::surroundings::Load;
 use crate::users::{PERIOD, Period, Recent, Trouble};
 
-/// The height of a column in its own units: all requests of its period.
+/// The height of a column in SVG units. It represents all requests of one period.
 const FULL: usize = 1_000;
-/// The number of rows for the words of marks, and how many letters fit into one.
+/// The number of rows for mark labels, and the number of characters that fit in a row.
 const LANES: usize = 4;
 const LETTERS: usize = 118;
-/// How many services get a button of their own.
+/// The maximum number of Services that get their own button.
 const OFFERED: usize = 3;
 
-/// The strip, or the way to have one.
+/// Renders the chart, or buttons to start sending requests.
 pub fn region(scene: &Scene<'_>, marks: &[Mark]) -> Region {
     let content = match &scene.around.load {
         Some(load) => html! { (verdict(scene, load)) (chart(&load.periods, marks, scene.language)) },
@@ -38,12 +38,12 @@ fn invitation(scene: &Scene<'_>) -> Markup {
         div.invitation {
             h2 {
                 @match scene.moment {
-                    Moment::Now => (scene.text(["Nobody sends requests", "요청을 보내는 사용자가 없습니다"])),
+                    Moment::Now => (scene.text(["No requests are being sent", "요청을 보내는 사용자가 없습니다"])),
                     Moment::Past(..) => (scene.text(["No requests are recorded for this moment", "이 시점에는 기록된 요청이 없습니다"])),
                 }
             }
             @if scene.can_act() && reached().next().is_none() {
-                p.soft { (scene.text(["With a service, you can see here what its users see.", "서비스가 있으면 사용자가 겪는 일을 여기서 볼 수 있습니다."])) }
+                p.soft { (scene.text(["Create a Service to see here what its users see.", "서비스가 있으면 사용자가 겪는 일을 여기서 볼 수 있습니다."])) }
             }
             div {
                 @for service in reached().take(OFFERED) {
@@ -55,7 +55,7 @@ fn invitation(scene: &Scene<'_>) -> Markup {
     }
 }
 
-/// Whether users are served, and by which versions.
+/// Renders the current success rate, and the share of each version.
 fn verdict(scene: &Scene<'_>, load: &Load) -> Markup {
     let (recent, language) = (Recent::of(&load.periods), scene.language);
     let versions: BTreeSet<&String> = load.periods.iter().flat_map(|period| period.answered.keys()).collect();
@@ -64,7 +64,7 @@ fn verdict(scene: &Scene<'_>, load: &Load) -> Markup {
     html! {
         div.verdict {
             @match recent.percent_lost() {
-                0 if recent.served() == 0 => h2.soft { (scene.text(["Waiting for answers", "응답을 기다리는 중"])) },
+                0 if recent.served() == 0 => h2.soft { (scene.text(["Waiting for responses", "응답을 기다리는 중"])) },
                 0 => h2.good { (scene.text(["✓ All users are served", "✓ 모든 요청 정상 처리"])) },
                 100 => h2.bad { (scene.text(["✕ Every request fails now", "✕ 현재 모든 요청 실패"])) },
                 percent => h2.bad { (say!(language, "✕ {percent} % of requests fail now", "✕ 현재 요청의 {percent}% 실패")) },
@@ -75,13 +75,13 @@ fn verdict(scene: &Scene<'_>, load: &Load) -> Markup {
             }
             @let last = load.periods.iter().rfind(|period| period.failed > 0).map(|period| reasons(period, language));
             span.total.bad[failed > 0] tabindex=[last.as_ref().map(|_| 0)] data-tip=[last] {
-                (say!(language, "whole minute: {failed} of {sent} failed", "최근 1분 합계: {sent}개 중 {failed}개 실패"))
+                (say!(language, "last minute: {failed} of {sent} failed", "최근 1분 합계: {sent}개 중 {failed}개 실패"))
             }
         }
     }
 }
 
-/// Each period is a column of full height, which its requests share.
+/// Renders each period as a full-height column, divided among the outcomes of its requests.
 fn chart(periods: &VecDeque<Period>, marks: &[Mark], language: Language) -> Markup {
     let end = periods.back().map_or(0, |last| last.start + PERIOD);
     let begin = end - PERIOD * SHOWN as i64;
@@ -95,16 +95,16 @@ fn chart(periods: &VecDeque<Period>, marks: &[Mark], language: Language) -> Mark
         for (class, count) in parts.filter(|(_, count)| *count > 0) {
             let [from, to] =
                 [below, below + count].map(|count| FULL - count.min(period.sent) * FULL / period.sent.max(1));
-            // Writing to a string does not fail.
+            // Writing to a string cannot fail.
             write!(paths.entry(class).or_default(), "M{x} {from}V{to}h1V{from}z").ok();
             below += count;
         }
     }
     let fails = paths.remove("fails");
     html! {
-        div.chart role="img" aria-label=(language.of(["answers and failures over time", "시간에 따른 응답과 실패"])) {
+        div.chart role="img" aria-label=(language.of(["responses and failures over time", "시간에 따른 응답과 실패"])) {
             svg.columns.failing[fails.is_some()] viewBox={ "0 0 " (SHOWN) " " (FULL) } preserveAspectRatio="none" {
-                // The stripes lie behind the columns: these would stretch them.
+                // The stripes are a background behind the columns, because the SVG's scaling would stretch them.
                 path.blank fill-rule="evenodd" d={ "M0 0H" (SHOWN) "V" (FULL) "H0z" (fails.unwrap_or_default()) } {}
                 @for (class, path) in &paths { path class=(class) d=(path) {} }
                 @for (x, period) in columns.filter(|(_, period)| period.failed > 0) {
@@ -136,18 +136,18 @@ fn reasons(period: &Period, language: Language) -> String {
             "{node} was down, and its pod still counted as ready.",
             "{node} 노드가 다운됐는데 그 파드는 준비 상태로 남아 있었습니다."
         ),
-        Trouble::Ending => say!(language, "A pod was ending meanwhile.", "그때 종료 중인 파드가 있었습니다."),
+        Trouble::Ending => say!(language, "A pod was terminating at the time.", "그때 종료 중인 파드가 있었습니다."),
     });
     [first].into_iter().chain(seen).chain(meanwhile).collect::<Vec<_>>().join("\n")
 }
 
-/// The marks of a time, each as a line with its words to the left. Newer ones get the room first,
-/// from the top: so the lines of older ones end below their words.
+/// Renders the marks in a time range, each as a vertical line with a label on its left. Newer marks take the top rows
+/// first, so the lines of older marks end below the newer labels.
 fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Markup {
     let mut shown: Vec<&Mark> =
         marks.iter().filter(|mark| times.contains(&mark.time) && mark.what != What::Failures).collect();
     shown.sort_by_key(|mark| std::cmp::Reverse(mark.time));
-    // The places in letters that words take, in each lane.
+    // The character positions that labels occupy in each row.
     let mut taken: [BTreeSet<i64>; LANES] = Default::default();
     let mut lane = |right: i64, words: &str| {
         let places = right - unicode_width::UnicodeWidthStr::width(words) as i64 - 3..=right;
@@ -172,7 +172,7 @@ fn flags(marks: &[Mark], times: std::ops::Range<i64>, language: Language) -> Mar
     }
 }
 
-/// The marks on the film's slider. The browser puts them in their places.
+/// Renders the marks on the timeline's slider. The browser positions them.
 pub fn on_slider(scene: &Scene<'_>, marks: &[Mark]) -> Region {
     let content = html! {
         @for Mark { revision, time, what } in marks {

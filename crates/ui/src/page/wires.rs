@@ -1,5 +1,5 @@
-//! The users with the services in front of the pods, and every line of the stage. A line names the elements at its ends;
-//! the browser knows where they are.
+//! Renders the users, the Services, and every connecting line of the cluster diagram. A line only names the elements at
+//! its ends; the browser computes its position.
 
 use maud::{Markup, html};
 use squall_cluster::Role;
@@ -14,13 +14,13 @@ use crate::picture::{Picture, Pod, PodState, Service};
 use crate::surroundings::shown_as;
 use crate::users::RATE;
 
-/// The name of all apiservers together, as an end of a line.
+/// The name for all apiservers together, as the end of a line.
 pub const STORE: &str = "apiservers";
-/// How many services are drawn, and up to how many nodes each has its line.
+/// The maximum number of Services that are drawn, and of nodes that get their own line.
 const SERVICES: usize = 5;
 const NODES: usize = 6;
 
-/// Returns the services that lead to pods.
+/// Returns the Services that have a selector.
 pub fn services(picture: &Picture) -> impl Iterator<Item = &Service> {
     picture.services.values().filter(|service| !service.selector.is_empty())
 }
@@ -29,12 +29,12 @@ fn id(service: &Service) -> String {
     format!("services/{}/{}", service.namespace, service.name)
 }
 
-/// Returns the pods that a service sends requests to.
+/// Returns the ready pods that a Service sends requests to.
 pub fn behind<'a>(service: &'a Service, picture: &'a Picture) -> impl Iterator<Item = &'a Pod> {
     picture.pods.values().filter(|pod| pod.state == PodState::Ready && service.selects(pod))
 }
 
-/// The users, and the services that they can ask: first the one that they do.
+/// Renders the users and the Services, starting with the Service that is under load.
 pub fn front(scene: &Scene<'_>) -> Region {
     let asked = scene.asked.as_ref().map(|(service, _)| *service);
     let mut all = asked.into_iter().chain(services(scene.picture).filter(|service| Some(*service) != asked));
@@ -63,7 +63,7 @@ pub fn front(scene: &Scene<'_>) -> Region {
     Region::of_one("front", &content)
 }
 
-/// Every line.
+/// Renders every line.
 pub fn region(scene: &Scene<'_>) -> Region {
     let names = |role| scene.around.of_role(role).map(|one| one.member.to_string()).collect::<Vec<_>>();
     let (servers, nodes) = (names(Role::Apiserver), &scene.picture.nodes);
@@ -97,13 +97,13 @@ pub fn faults_on<'a>(
     };
     let links = scene.around.faults.iter().filter_map(|fault| Some((fault, fault.link.as_ref()?)));
     links.filter(move |(_, link)| {
-        // An apiserver that is cut off from everybody leaves the others to those who ask.
+        // If one apiserver is cut off from everything, clients can still reach the other apiservers.
         let is_between = |from: &str, to: &str| is(from, one) && is(to, other) && (other != STORE || !from.is_empty());
         is_between(&link.from, &link.to) || is_between(&link.to, &link.from)
     })
 }
 
-/// A line of the control plane between the things with these names and ids. It bends over those between them.
+/// Renders a control plane link between the elements with these names and IDs. It arcs over `between` other elements.
 fn link(names: [&str; 2], [from, to]: [&str; 2], between: usize, scene: &Scene<'_>) -> Markup {
     let class = match faults_on(names, scene).map(|(_, link)| link.passage() != Passage::Open).max() {
         Some(true) => "cut",
@@ -114,7 +114,7 @@ fn link(names: [&str; 2], [from, to]: [&str; 2], between: usize, scene: &Scene<'
     let thing = format!("link/{one}/{other}");
     html! {
         g.wire.(class) id=(thing) data-thing=(thing) data-from=(from) data-to=(to) data-over=(between) role="button" tabindex="0"
-            aria-label=(say!(scene.language, "line between {one} and {other}", "{one}–{other} 연결")) {
+            aria-label=(say!(scene.language, "link between {one} and {other}", "{one}–{other} 연결")) {
             path.hit {} path pathLength="100" {}
             @if class == "cut" { text { "✕" } }
         }
@@ -125,7 +125,7 @@ fn wire(class: &str, from: &str, to: &str) -> Markup {
     html! { g.wire.(class) id={ "wire/" (from) "/" (to) } data-from=(from) data-to=(to) { path {} } }
 }
 
-/// The way of requests: from the users to their service, and on to each of its pods.
+/// Renders the path of requests: from the users to their Service, and from there to each pod.
 fn flow(scene: &Scene<'_>) -> Markup {
     let only = || services(scene.picture).next().filter(|_| services(scene.picture).count() == 1);
     let Some(service) = scene.asked.as_ref().map(|(service, _)| *service).or_else(only) else { return html! {} };

@@ -1,4 +1,4 @@
-//! Each workload with its sentence. Those that need somebody come first.
+//! Renders each workload with its status line. Workloads that need attention come first.
 
 use std::collections::BTreeMap;
 
@@ -11,15 +11,15 @@ use crate::language::say;
 use crate::picture::{App, Counts, PodState};
 use crate::sentence::{Sentence, Tone};
 
-/// More workloads are only counted.
+/// The maximum number of workloads that are listed. The rest are only counted.
 const MOST: usize = 40;
-/// Beyond this many, those that are fine take one line.
+/// With more workloads than this, healthy ones are collapsed to one line.
 const FEW: usize = 3;
 
-/// Every workload.
+/// Renders every workload.
 pub fn region(scene: &Scene<'_>) -> Region {
     let mut all: Vec<_> = scene.apps.iter().map(|app| (app, scene.sentence(app))).collect();
-    // A few keep their places, so that nothing moves away under a click.
+    // Do not reorder a short list, so that nothing moves while the user clicks.
     if all.len() > FEW {
         all.sort_by_key(|(_, sentence)| sentence.tone == Tone::Good);
     }
@@ -44,19 +44,19 @@ pub fn region(scene: &Scene<'_>) -> Region {
     Region { id: "workloads", items }
 }
 
-/// A sentence with its remedy, and with the answer of `why` where it stands still.
+/// Renders a status line with its suggested fix, and with the explanation from `why` if the workload is stalled.
 pub fn said(sentence: &Sentence<'_>, scene: &Scene<'_>) -> Markup {
     let (tone, sign) = sentence.tone.sort();
     html! {
         p.sentence.(tone) { span aria-hidden="true" { (sign) " " } (sentence.says) }
         @if let Some(remedy) = sentence.remedy() {
-            p.remedy { b { (scene.text(["To mend it: ", "해결 방법: "])) } span lang="en" { (remedy) } }
+            p.remedy { b { (scene.text(["Fix: ", "해결 방법: "])) } span lang="en" { (remedy) } }
         }
         @if let Some(reason) = sentence.reason().filter(|_| scene.seat == Seat::Driver) { p.why lang="en" { "It " (reason) "." } }
     }
 }
 
-/// How many pods of each version are ready, and the limits of a rollout.
+/// Renders the number of ready pods of each version, and the limits of a rollout.
 fn versions(app: &App<'_>, scene: &Scene<'_>) -> Markup {
     let mut ready: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for pod in &app.pods {
@@ -70,7 +70,7 @@ fn versions(app: &App<'_>, scene: &Scene<'_>) -> Markup {
         p.versions {
             @for (version, (good, all)) in ready {
                 span.version.(colour(version)) { (version) ": " (say!(scene.language, "{good} ready", "{good}개 준비됨"))
-                    @if all > good { @let rest = all - good; (say!(scene.language, ", {rest} not", ", {rest}개 준비 안 됨")) } }
+                    @if all > good { @let rest = all - good; (say!(scene.language, ", {rest} not ready", ", {rest}개 준비 안 됨")) } }
             }
             @if let Some((least, most)) = limits {
                 span.soft { (say!(scene.language, "keeps {least} to {most} pods", "파드 {least}~{most}개 유지")) }

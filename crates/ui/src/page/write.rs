@@ -1,4 +1,4 @@
-//! One change: who made it, and what it changed.
+//! Renders one change: its author, and the fields that it changed.
 
 use std::sync::Arc;
 
@@ -11,32 +11,32 @@ use super::{Scene, Seat, clock};
 use crate::language::say;
 use crate::summary::{Summary, writer};
 
-/// More fields are only counted.
+/// The maximum number of lines that are listed. The rest are only counted.
 const MOST: usize = 12;
 
-/// The change that made the picture's revision.
+/// Renders the change that produced the view's revision.
 pub fn region(scene: &Scene<'_>, change: Option<&Change>, unseen: Option<&[Arc<Change>]>) -> Region {
     let revision = scene.picture.revision;
     let content = html! {
         h2 { (say!(scene.language, "Revision {revision}", "리비전 {revision}")) }
         @match change {
             Some(change) => (of_change(change, scene)),
-            None => p.soft { (scene.text(["The journal begins here.", "저널이 여기서 시작됩니다."])) },
+            None => p.soft { (scene.text(["The journal starts here.", "저널이 여기서 시작됩니다."])) },
         }
         @if let Some(unseen) = unseen { (had_been_shown(unseen, scene)) }
     };
     Region::of_one("write", &content)
 }
 
-/// How much of the cluster the author knew.
+/// Renders which earlier changes the author had not seen.
 fn had_been_shown(unseen: &[Arc<Change>], scene: &Scene<'_>) -> Markup {
     let count = unseen.len();
     html! {
         @if unseen.is_empty() {
-            p.soft { (scene.text(["Its author had been shown every earlier change of pods, workloads and nodes.",
+            p.soft { (scene.text(["Its author had seen every earlier change to pods, workloads and nodes.",
                 "변경 주체는 파드, 워크로드, 노드의 이전 변경을 모두 본 상태였습니다."])) }
         } @else {
-            p { (say!(scene.language, "Its author decided without {count} earlier changes, which it had not been shown yet:",
+            p { (say!(scene.language, "Its author had not yet seen {count} earlier changes:",
                 "변경 주체는 아직 전달받지 못한 이전 변경 {count}개를 모른 채 결정했습니다:")) }
             (listed(unseen.iter().rev().map(|change| format!("{} {}, {}", change.revision, change.key, writer(&change.author))), scene))
         }

@@ -1,14 +1,14 @@
-//! A workload of any kind with its pods: what a person means by "the app".
+//! A top-level workload of any kind, together with its pods.
 
 use std::collections::HashMap;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
 use super::{Deployment, Picture, Pod, PodState, Set, Stage, tag};
 
-/// A workload that no other one leads, with its pods.
+/// A workload that no other workload owns, with its pods.
 #[derive(Debug)]
 pub struct App<'a> {
-    /// Its key in the store.
+    /// The workload's store key.
     pub key: &'a str,
     pub kind: &'static str,
     pub namespace: &'a str,
@@ -18,13 +18,13 @@ pub struct App<'a> {
     pub container: &'a str,
     pub image: &'a str,
     pub stage: Stage,
-    /// How many pods it is to have.
+    /// The desired number of pods.
     pub desired: i32,
-    /// How many pods of its newest template are ready; of a Job, how many have succeeded.
+    /// The number of ready pods with the newest template. For a Job, the number of succeeded pods.
     pub done: i32,
-    /// Whether it has pods of an earlier template.
+    /// Whether it still has pods with an earlier template.
     pub is_rolling: bool,
-    /// How many pods it is to have at the end of an update that a client drives.
+    /// The final number of pods of a client-driven update.
     pub to_reach: Option<i32>,
     pub deployment: Option<&'a Deployment>,
     pub pods: Vec<&'a Pod>,
@@ -33,7 +33,7 @@ pub struct App<'a> {
 type ByOwner<'a, T> = HashMap<&'a str, Vec<&'a T>>;
 
 impl Picture {
-    /// Returns every workload that no other one leads, Deployments first.
+    /// Returns every top-level workload, Deployments first.
     pub(crate) fn apps(&self) -> Vec<App<'_>> {
         let pods = by_owner(self.pods.values(), |pod| &pod.owner);
         let sets = by_owner(self.sets.values(), |set| &set.owner);
@@ -64,7 +64,8 @@ fn count(pods: &[&Pod], is_counted: impl Fn(&Pod) -> bool) -> i32 {
     pods.iter().filter(|pod| is_counted(pod)).count().try_into().unwrap_or(i32::MAX)
 }
 
-/// A status stays as it is while no controller runs: without its pods, nothing is complete.
+/// Corrects `phase` using the actual pods. A status goes stale while no controller runs, so a workload without enough
+/// ready pods is not complete.
 fn by_pods(stage: Stage, pods: &[&Pod], desired: i32) -> Stage {
     let is_short = count(pods, |pod| pod.state == PodState::Ready) < desired;
     if stage == Stage::Complete && is_short { Stage::InProgress } else { stage }
@@ -96,7 +97,7 @@ impl<'a> App<'a> {
             "Job" | "CronJob" => (set.done, false),
             "StatefulSet" | "DaemonSet" => {
                 let new = count(&pods, |pod| pod.state == PodState::Ready && pod.version == set.version());
-                // The status is older than the pods: one that was just created is not in it.
+                // The status lags behind the pods, so it may not count a pod that was just created.
                 (new.min(set.done), ready > set.done || pods.iter().any(|pod| pod.version != set.version()))
             }
             _ => (ready, false),
@@ -125,8 +126,8 @@ impl<'a> App<'a> {
         tag(self.image)
     }
 
-    /// Returns a number that changes with its template, its size and the readiness of its pods. An explanation holds as
-    /// long as this stays.
+    /// Returns a hash of the workload's template, size and pod readiness. An explanation stays valid while the hash is
+    /// unchanged.
     pub fn fingerprint(&self) -> u64 {
         let mut hasher = DefaultHasher::new();
         (self.image, self.desired, self.stage.words()).hash(&mut hasher);

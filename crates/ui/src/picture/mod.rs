@@ -1,6 +1,6 @@
-//! The objects that are shown, at one revision. A change moves the picture on; undone, it moves it back.
+//! The displayed objects at one revision. Applying a change moves the view forward, and undoing it moves the view back.
 //!
-//! `pod`, `workload` and `node` take from an object what is shown of it. `app` joins a workload with its pods.
+//! `pod`, `workload` and `node` extract the displayed fields of an object. `app` joins a workload with its pods.
 
 mod app;
 mod node;
@@ -20,19 +20,19 @@ pub use node::{Event, Node, Service};
 pub use pod::{Counts, Pod, PodState, colour, repository, tag};
 pub use workload::{Deployment, Set, Stage};
 
-/// The objects of one kind as they are shown, by their keys in the store.
+/// The displayed objects of one kind, by store key.
 type Shown<T> = BTreeMap<Arc<str>, T>;
 
-/// The objects that are shown.
+/// The displayed objects of a cluster at one revision.
 #[derive(Debug, Clone, Default)]
 pub struct Picture {
-    /// The revision of the store that it shows.
+    /// The store revision of the view.
     pub revision: u64,
     /// All nodes.
     pub nodes: Shown<Node>,
     /// All pods.
     pub pods: Shown<Pod>,
-    /// All workloads with pods of their own, and all CronJobs.
+    /// All workloads that own pods directly, and all CronJobs.
     pub sets: Shown<Set>,
     /// All Deployments.
     pub deployments: Shown<Deployment>,
@@ -43,7 +43,7 @@ pub struct Picture {
 }
 
 impl Picture {
-    /// Takes the value of a key, encoded as the store has it; `None` if the key does not exist.
+    /// Sets a key to a value in the store's encoding, or removes the key if `value` is `None`.
     pub fn put(&mut self, key: &Arc<str>, value: Option<&[u8]>) {
         match key.split_once('/').map_or("", |(collection, _)| collection) {
             "pods" => put(&mut self.pods, key, value, |pod: core::Pod| Pod::of(&pod)),
@@ -80,7 +80,7 @@ impl Picture {
         "cronjobs.batch",
     ];
 
-    /// Whether a change of this key can be seen.
+    /// Returns whether a change to this key affects the view.
     #[must_use]
     pub fn shows(key: &str) -> bool {
         key.split_once('/').is_some_and(|(collection, _)| Self::COLLECTIONS.contains(&collection))
@@ -92,7 +92,7 @@ impl Picture {
         self.services.get(format!("services/{name}").as_str())
     }
 
-    /// Returns the ReplicaSets of a Deployment, or the Jobs of a CronJob, by its uid; oldest first.
+    /// Returns the ReplicaSets of a Deployment or the Jobs of a CronJob, given the owner's UID, oldest first.
     #[must_use]
     pub fn sets_of(&self, owner: &str) -> Vec<&Set> {
         let mut sets: Vec<_> = self.sets.values().filter(|set| set.owner == owner).collect();
@@ -100,7 +100,7 @@ impl Picture {
         sets
     }
 
-    /// Returns the workloads that are not shown with another one.
+    /// Returns the workloads that are not owned by another displayed workload.
     pub fn alone(&self) -> impl Iterator<Item = &Set> {
         let deployments = self.deployments.values().map(|one| one.uid.as_str());
         let owners: HashSet<&str> = deployments.chain(self.sets.values().map(|set| set.uid.as_str())).collect();
@@ -112,6 +112,6 @@ fn put<K: Message + Default, T>(shown: &mut Shown<T>, key: &Arc<str>, value: Opt
     match value.map(K::decode) {
         None => drop(shown.remove(key)),
         Some(Ok(object)) => drop(shown.insert(key.clone(), of(object))),
-        Some(Err(error)) => tracing::error!(%error, %key, "cannot be shown"),
+        Some(Err(error)) => tracing::error!(%error, %key, "failed to decode an object for display"),
     }
 }

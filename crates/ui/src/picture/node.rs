@@ -1,4 +1,4 @@
-//! Nodes, services and events as they are shown.
+//! The displayed fields of nodes, Services and events.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -10,10 +10,10 @@ use squall_checkers::service::{Frontend, frontend};
 
 use super::Pod;
 
-/// A node as it is shown.
+/// The displayed fields of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Node {
-    /// Its name.
+    /// The name.
     pub name: String,
     /// Whether it is ready.
     pub is_ready: bool,
@@ -22,7 +22,7 @@ pub struct Node {
 }
 
 impl Node {
-    /// Takes what is shown of a node.
+    /// Extracts the displayed fields of a node.
     #[must_use]
     pub fn of(node: &core::Node) -> Self {
         let is_ready = |condition: &core::NodeCondition| condition.r#type == "Ready" && condition.status == "True";
@@ -34,32 +34,32 @@ impl Node {
     }
 }
 
-/// A service as it is shown.
+/// The displayed fields of a Service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Service {
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// The labels of its pods.
+    /// The pod selector.
     pub selector: BTreeMap<String, String>,
-    /// Where clients reach it, or why they cannot.
+    /// The address at which clients reach the Service, or the reason why they cannot.
     pub address: Result<SocketAddr, String>,
 }
 
 impl Service {
-    /// Takes what is shown of a service.
+    /// Extracts the displayed fields of a Service.
     #[must_use]
     pub fn of(service: &core::Service) -> Self {
         let (namespace, name) = (service.metadata.namespace.clone(), service.metadata.name.clone());
         let address = frontend(service, None).and_then(|found| match found {
             Frontend::Cluster(address) => Ok(address),
-            Frontend::Endpoints(_) => Err(format!("the service {name} has no address of its own")),
+            Frontend::Endpoints(_) => Err(format!("the service {name} has no cluster IP")),
         });
         Self { namespace, name, selector: service.spec.selector.clone(), address }
     }
 
-    /// Whether a pod is one of its own.
+    /// Returns whether the Service selects `pod`.
     #[must_use]
     pub fn selects(&self, pod: &Pod) -> bool {
         let has = |(label, value)| pod.labels.get(label) == Some(value);
@@ -67,25 +67,25 @@ impl Service {
     }
 }
 
-/// An event as it is shown.
+/// The displayed fields of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Event {
     /// When it was last seen.
     pub time: Timestamp,
     /// Whether it is a warning.
     pub is_warning: bool,
-    /// The object that it is about: `pod/kubia-x1`.
+    /// The involved object, like `pod/kubia-x1`.
     pub about: String,
-    /// Its reason: `Pulled`.
+    /// The reason, like `Pulled`.
     pub reason: String,
-    /// Its message.
+    /// The message.
     pub message: String,
     /// How often it was seen.
     pub count: i32,
 }
 
 impl Event {
-    /// Takes what is shown of an event.
+    /// Extracts the displayed fields of an event.
     #[must_use]
     pub fn of(event: core::Event) -> Self {
         let time = last_seen(&event).timestamp();

@@ -1,4 +1,4 @@
-//! A pod as it is shown, and many as their numbers.
+//! The displayed fields of a pod, and pod counts by version and state.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +11,18 @@ use squall_api::meta::controller_of;
 /// The number of colours for versions.
 const COLOURS: usize = 6;
 
-/// The state of a pod, as far as a rollout cares.
+/// The state of a pod from a rollout's point of view.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum PodState {
-    /// It is ready.
+    /// Ready.
     Ready,
-    /// It waits for a node, an image or its probe, or its node is lost.
+    /// Waiting for a node, an image or a probe, or on a lost node.
     Unready,
-    /// It was deleted, and ends.
+    /// Deleted and shutting down.
     Leaving,
-    /// It crashed, or its image cannot be pulled.
+    /// Crashed, or its image cannot be pulled.
     Failing,
-    /// It has ended for good.
+    /// In a terminal phase.
     Ended,
 }
 
@@ -30,7 +30,7 @@ impl PodState {
     /// Every state, in the order in which they are counted.
     pub const ALL: [Self; 5] = [Self::Ready, Self::Unready, Self::Leaving, Self::Failing, Self::Ended];
 
-    /// Returns the word for it.
+    /// Returns the name of the state, which is also its CSS class.
     #[must_use]
     pub const fn word(self) -> &'static str {
         match self {
@@ -43,31 +43,31 @@ impl PodState {
     }
 }
 
-/// A pod as it is shown.
+/// The displayed fields of a pod.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Pod {
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its node; empty before it has one.
+    /// The node name, or empty if the pod is unscheduled.
     pub node: String,
-    /// The tag of its first image: `v1`.
+    /// The tag of the first image, like `v1`.
     pub version: String,
-    /// The uid of its controller.
+    /// The UID of the pod's controller.
     pub owner: String,
-    /// Its state.
+    /// The state.
     pub state: PodState,
-    /// Its status in kubectl's word: `ImagePullBackOff`.
+    /// The status as kubectl shows it, like `ImagePullBackOff`.
     pub says: String,
-    /// Its labels, by which services find it.
+    /// The labels.
     pub labels: BTreeMap<String, String>,
     /// When it was created.
     pub created: Timestamp,
 }
 
 impl Pod {
-    /// Takes what is shown of a pod.
+    /// Extracts the displayed fields of a pod.
     #[must_use]
     pub fn of(pod: &core::Pod) -> Self {
         let says = summarize(pod).text;
@@ -93,7 +93,7 @@ impl Pod {
     }
 }
 
-/// Returns the tag of an image, or its digest: `v1` of `luksa/kubia:v1`.
+/// Returns the tag or digest of an image: `v1` for `luksa/kubia:v1`.
 #[must_use]
 pub fn tag(image: &str) -> &str {
     match image.strip_prefix(repository(image)) {
@@ -111,7 +111,7 @@ pub fn repository(image: &str) -> &str {
     end.and_then(|end| image.get(..end)).unwrap_or(image)
 }
 
-/// Returns the number of the colour for a version. Versions with neighbouring numbers differ.
+/// Returns the color index for a version. Consecutive versions get different colors.
 #[must_use]
 pub fn colour(version: &str) -> usize {
     let digits: String = version.chars().filter(char::is_ascii_digit).take(6).collect();
@@ -124,7 +124,7 @@ pub fn colour(version: &str) -> usize {
 pub struct Counts(pub BTreeMap<(String, PodState), usize>);
 
 impl Counts {
-    /// Counts pods by what they belong to: `of` gives that, or `None` for pods that are not counted.
+    /// Counts pods by group. `group_of` returns a pod's group, or `None` to skip the pod.
     pub fn by<'a, K: Ord>(pods: impl Iterator<Item = &'a Pod>, of: impl Fn(&'a Pod) -> Option<K>) -> BTreeMap<K, Self> {
         let mut all: BTreeMap<K, Self> = BTreeMap::new();
         for pod in pods {

@@ -1,4 +1,4 @@
-//! Workloads as they are shown: Deployments, and what has pods of its own.
+//! The displayed fields of Deployments and of the workloads that own pods directly.
 
 use squall_api::apps::v1 as apps;
 use squall_api::batch::v1 as batch;
@@ -11,24 +11,24 @@ use super::pod::tag;
 
 /// The annotation with the number of a revision.
 const REVISION: &str = "deployment.kubernetes.io/revision";
-/// The annotation with the number of pods that a client's update is to reach. It stays until the update is done.
+/// The annotation with the final size of a client-driven update. It is removed when the update completes.
 const TO_REACH: &str = "kubectl.kubernetes.io/desired-replicas";
 
-/// How far a workload is.
+/// The progress of a workload.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// Its pods are as they are to be, or have done their work.
+    /// All pods are up to date and available, or have completed.
     Complete,
-    /// It makes or replaces pods, or waits for them.
+    /// Pods are being created, replaced or waited for.
     InProgress,
-    /// Somebody has paused or suspended it.
+    /// Paused or suspended.
     Paused,
-    /// It has given up.
+    /// Failed permanently.
     Failed,
 }
 
 impl Stage {
-    /// Returns the words for it.
+    /// Returns the label for the phase.
     #[must_use]
     pub const fn words(self) -> &'static str {
         match self {
@@ -44,18 +44,18 @@ impl Stage {
     }
 }
 
-/// A Deployment as it is shown.
+/// The displayed fields of a Deployment.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Deployment {
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its uid.
+    /// The UID.
     pub uid: String,
-    /// The names of its containers, for a new image.
+    /// The name of the first container, used to set a new image.
     pub container: String,
-    /// Its first image.
+    /// The image of the first container.
     pub image: String,
     /// The limits of its rollout.
     pub limits: Limits,
@@ -67,18 +67,18 @@ pub struct Deployment {
     pub total: i32,
     /// Whether its rollout is paused.
     pub is_paused: bool,
-    /// Whether its controller has seen its newest specification.
+    /// Whether the controller has observed the latest generation.
     pub is_observed: bool,
     /// Whether its rollout has made no progress within its deadline.
     pub is_overdue: bool,
     /// The number of its newest revision.
     pub revision: u64,
-    /// How long a new pod must be ready before it counts.
+    /// How long a new pod must be ready before it counts as available.
     pub min_ready_seconds: i32,
 }
 
 impl Deployment {
-    /// Takes what is shown of a Deployment.
+    /// Extracts the displayed fields of a Deployment.
     #[must_use]
     pub fn of(deployment: &apps::Deployment) -> Self {
         let first = deployment.spec.template.spec.containers.first();
@@ -107,25 +107,25 @@ impl Deployment {
         self.is_observed && [self.updated, self.total, self.available].iter().all(|count| *count == desired)
     }
 
-    /// Returns how far it is.
+    /// Returns the progress of the rollout.
     #[must_use]
     pub fn stage(&self) -> Stage {
         if self.is_paused { Stage::Paused } else { Stage::of(self.is_complete()) }
     }
 }
 
-/// A workload with pods of its own, or a CronJob, as it is shown.
+/// The displayed fields of a workload that owns pods directly, or of a CronJob.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Set {
-    /// Its kind: `StatefulSet`.
+    /// The kind, like `StatefulSet`.
     pub kind: &'static str,
-    /// Its namespace.
+    /// The namespace.
     pub namespace: String,
-    /// Its name.
+    /// The name.
     pub name: String,
-    /// Its uid.
+    /// The UID.
     pub uid: String,
-    /// The uid of its controller, such as its Deployment; empty without one.
+    /// The UID of its controller, such as a Deployment, or empty if it has none.
     pub owner: String,
     /// The name of its first container.
     pub container: String,
@@ -133,25 +133,25 @@ pub struct Set {
     pub image: String,
     /// The number of its Deployment's revision.
     pub revision: u64,
-    /// How many pods it is to have; `None` for a CronJob, whose Jobs have them.
+    /// The desired number of pods. `None` for a CronJob, whose pods belong to its Jobs.
     pub desired: Option<i32>,
-    /// How far it is; `None` for those that a Deployment may lead.
+    /// The progress, or `None` for kinds that do not track it, such as ReplicaSets.
     pub stage: Option<Stage>,
-    /// How many pods have its newest template; of a Job, how many have succeeded.
+    /// The number of pods with the newest template. For a Job, the number of succeeded pods.
     pub done: i32,
-    /// How many pods it is to have at the end of an update that a client drives.
+    /// The final number of pods of a client-driven update.
     pub to_reach: Option<i32>,
 }
 
 impl Set {
-    /// Takes what is shown of a ReplicaSet.
+    /// Extracts the displayed fields of a ReplicaSet.
     #[must_use]
     pub fn of_replica_set(set: &apps::ReplicaSet) -> Self {
         let desired = set.spec.replicas.unwrap_or(1);
         Self { desired: Some(desired), ..Self::of("ReplicaSet", &set.metadata, &set.spec.template) }
     }
 
-    /// Takes what is shown of a ReplicationController.
+    /// Extracts the displayed fields of a ReplicationController.
     #[must_use]
     pub fn of_controller(set: &core::ReplicationController) -> Self {
         let template = set.spec.template.clone().unwrap_or_default();
@@ -159,7 +159,7 @@ impl Set {
         Self { desired: Some(desired), ..Self::of(Self::CONTROLLER, &set.metadata, &template) }
     }
 
-    /// Takes what is shown of a StatefulSet.
+    /// Extracts the displayed fields of a StatefulSet.
     #[must_use]
     pub fn of_stateful_set(set: &apps::StatefulSet) -> Self {
         let (desired, status) = (set.spec.replicas.unwrap_or(1), &set.status);
@@ -179,7 +179,7 @@ impl Set {
         }
     }
 
-    /// Takes what is shown of a DaemonSet.
+    /// Extracts the displayed fields of a DaemonSet.
     #[must_use]
     pub fn of_daemon_set(set: &apps::DaemonSet) -> Self {
         let status = &set.status;
@@ -196,7 +196,7 @@ impl Set {
         }
     }
 
-    /// Takes what is shown of a Job.
+    /// Extracts the displayed fields of a Job.
     #[must_use]
     pub fn of_job(job: &batch::Job) -> Self {
         let is = |kind: &str| job.status.conditions.iter().any(|one| one.r#type == kind && one.status == "True");
@@ -215,7 +215,7 @@ impl Set {
         }
     }
 
-    /// Takes what is shown of a CronJob.
+    /// Extracts the displayed fields of a CronJob.
     #[must_use]
     pub fn of_cron_job(job: &batch::CronJob) -> Self {
         let stage = (job.spec.suspend == Some(true)).then_some(Stage::Paused);

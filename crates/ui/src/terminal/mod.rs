@@ -1,7 +1,6 @@
-//! The picture in a terminal, like `top`.
+//! A live terminal view of the cluster, like `top`.
 //!
-//! `screen` draws it: a pure function of the picture and its surroundings. `outside` has the picture of clusters without a
-//! journal.
+//! `screen` renders a view and its environment as rows. `external` builds the view for clusters without a journal.
 
 mod outside;
 mod panel;
@@ -26,7 +25,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::film::Film;
 use crate::surroundings::{Surroundings, keep_looking};
 
-/// The shortest time between two screens.
+/// The minimum time between redraws.
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// Shows a cluster until the user presses `q`, Escape or Ctrl-C.
@@ -46,7 +45,7 @@ pub async fn watch(cluster: &Cluster) -> anyhow::Result<()> {
     }
 }
 
-/// Shows a cluster that is not one of Squall's, which has no journal, until the user ends it.
+/// Shows an external cluster, which has no journal, until the user quits.
 ///
 /// # Errors
 /// If there is no terminal, or the cluster cannot be watched.
@@ -60,12 +59,12 @@ pub async fn watch_outside(client: &Client) -> anyhow::Result<()> {
     }
 }
 
-/// The terminal, which is as it was before when this is dropped.
+/// A guard that restores the terminal when it is dropped.
 struct Screen(());
 
 impl Screen {
     fn begin() -> io::Result<Self> {
-        // The reason of a panic would be written to the screen that is left.
+        // Restore the terminal before a panic message is printed, or it would be lost with the alternate screen.
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             Self::end();
@@ -78,7 +77,7 @@ impl Screen {
     }
 
     fn end() {
-        // There is nobody to tell a failure.
+        // There is nowhere to report a failure.
         drop(execute!(stdout(), Show, LeaveAlternateScreen));
         drop(disable_raw_mode());
     }
@@ -90,12 +89,12 @@ impl Drop for Screen {
     }
 }
 
-/// Writes the rows in one piece, so that nobody sees half a picture.
+/// Writes all rows at once, to avoid showing a partial frame.
 fn draw(rows: &[panel::Line]) -> io::Result<()> {
     let mut screen = Vec::new();
     queue!(screen, BeginSynchronizedUpdate)?;
     for (row, line) in (0..).zip(rows) {
-        // Cleared first: behind a full row, the cursor stands on its last letter.
+        // Clear before writing, because after a full row the cursor is still on its last character.
         queue!(screen, MoveTo(0, row), Clear(ClearType::UntilNewLine))?;
         line.iter().try_for_each(|span| write!(screen, "{span}"))?;
     }
@@ -130,11 +129,11 @@ async fn show(film: &Film, mut around: watch::Receiver<Surroundings>) -> anyhow:
 
 enum Key {
     End,
-    /// Any other, or another size of the terminal.
+    /// Any other event, such as a resize.
     Other,
 }
 
-/// Reads keys on a thread of its own, which ends with the process.
+/// Reads key events on a detached thread.
 fn keys() -> anyhow::Result<mpsc::Receiver<Key>> {
     let (pressed, keys) = mpsc::channel(16);
     thread::Builder::new().name("keys".to_owned()).spawn(move || {

@@ -1,4 +1,4 @@
-//! The picture of a cluster without a journal: of watches, one for each kind that is shown.
+//! Builds the view of a cluster without a journal, using one watch for each displayed kind.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::film::Film;
 use crate::picture::Picture;
 use crate::surroundings::Surroundings;
 
-/// Follows all kinds that are shown. Returns only with an error. Kinds that the user may not see are named and left out.
+/// Watches all displayed kinds. Returns only on error. Kinds that the user may not read are reported and skipped.
 pub async fn follow(film: &Film, client: &Client, seen: &watch::Sender<Surroundings>) -> Error {
     let watches = Picture::COLLECTIONS.into_iter().filter_map(|collection| {
         let kind = Kind::of_word(collection)?;
@@ -41,7 +41,7 @@ async fn follow_kind(film: &Film, client: &Client, kind: Kind, collection: &str)
             .into()
     };
     let mut watch = Watch::new(client.clone(), Selection::all(kind));
-    // The objects that are shown, and those of them that a watch which starts over has not delivered yet.
+    // The displayed objects, and those that a restarted watch has not yet listed again.
     let (mut shown, mut unseen) = (BTreeSet::new(), BTreeSet::new());
     loop {
         match watch.next().await {

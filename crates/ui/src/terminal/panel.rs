@@ -1,4 +1,4 @@
-//! Lines of coloured text in panels with borders, one below the other.
+//! Vertically stacked, bordered panels of colored text.
 
 use std::fmt::{self, Display};
 
@@ -20,7 +20,7 @@ pub type Line = Vec<Span>;
 pub struct Panel {
     pub title: &'static str,
     pub lines: Vec<Line>,
-    /// How much of the free height is its own. Without a share, a panel is as high as its lines.
+    /// The panel's share of the free height. With 0, the panel is as tall as its lines.
     pub share: usize,
 }
 
@@ -43,7 +43,7 @@ impl Display for Span {
     }
 }
 
-/// Returns the rows of panels below each other: exactly so many, if they are at least as many as the borders need.
+/// Stacks the panels into exactly `height` rows, provided that is enough for their borders.
 pub fn stacked(panels: &[Panel], columns: usize, height: usize) -> Vec<Line> {
     let fixed: usize = panels.iter().filter(|panel| panel.share == 0).map(|panel| panel.lines.len() + 2).sum();
     let (mut free, mut shares) = (height.saturating_sub(fixed), panels.iter().map(|panel| panel.share).sum::<usize>());
@@ -80,12 +80,12 @@ impl Panel {
     }
 }
 
-/// Returns the columns that a text takes. Control characters take none, and are not written.
+/// Returns the display width of a text. Control characters have no width and are not written.
 fn width(text: &str) -> usize {
     text.chars().filter_map(UnicodeWidthChar::width).sum()
 }
 
-/// Breaks a line where it is longer than the panel is wide.
+/// Wraps a line to the panel's width.
 fn wrapped(line: &Line, width: usize) -> Vec<Line> {
     let mut lines = vec![Line::new()];
     let mut used = 0;

@@ -1,4 +1,4 @@
-//! Draws a picture with characters: a pod is a square whose colour is its version and whose shape is its state.
+//! Renders a view as text. A pod is a square whose color shows its version and whose shape shows its state.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
@@ -11,10 +11,10 @@ use super::panel::{Line, Panel, Span, stacked};
 use crate::picture::{Counts, Picture, PodState, Set};
 use crate::surroundings::Surroundings;
 
-/// The colours of versions, those of the web page as far as terminals have them.
+/// The colors for versions: the closest terminal colors to those of the web UI.
 const COLOURS: [Color; 6] =
     [Color::DarkMagenta, Color::DarkBlue, Color::DarkYellow, Color::DarkGreen, Color::Magenta, Color::DarkCyan];
-/// More pods than this are only counted.
+/// The maximum number of pods drawn as squares. Larger sets are shown as counts.
 const CELLS: usize = 60;
 const EVENTS: usize = 8;
 
@@ -35,7 +35,7 @@ fn summary(picture: &Picture) -> Line {
     let ready = picture.pods.values().filter(|pod| pod.state == PodState::Ready).count();
     let nodes = picture.nodes.values().filter(|node| node.is_ready).count();
     vec![Span::from(format!(
-        "revision {}   {nodes} of {} nodes ready   {ready} of {} pods ready   q ends",
+        "revision {}   {nodes} of {} nodes ready   {ready} of {} pods ready   press q to quit",
         picture.revision,
         picture.nodes.len(),
         picture.pods.len()
@@ -45,7 +45,7 @@ fn summary(picture: &Picture) -> Line {
 fn members(around: &Surroundings) -> Vec<Line> {
     let is_shown = |one: &&Standing| matches!(one.member.role, Role::Apiserver | Role::ControllerManager);
     let mut lines: Vec<Line> = around.members.iter().filter(is_shown).map(member).collect();
-    // The processes have their own lines.
+    // Process faults are already shown in the member lines.
     for fault in around.faults.iter().filter(|fault| !fault.receipt.is_empty()) {
         lines.push(vec![Span::coloured(
             format!("{}: {} ({})", fault.member, fault.text, fault.receipt),

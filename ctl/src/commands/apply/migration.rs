@@ -1,12 +1,12 @@
-//! Hands what client-side apply owns over to server-side apply, as kubectl does: otherwise nothing that the manifest drops
-//! would ever go.
+//! Transfers field ownership from client-side apply to server-side apply, as kubectl does. Without the transfer, fields
+//! dropped from the manifest would never be removed.
 
 use serde_json::{Map, Value, json};
 
 use super::LAST_APPLIED;
 
-/// Returns the entries of `managedFields` after the manager `to` has taken over all fields of the managers that wrote the
-/// annotation of client-side apply; `None` if there is none.
+/// Returns the `managedFields` entries after the manager `to` has taken over all fields of the managers that wrote the
+/// last-applied annotation. Returns `None` if no manager wrote the annotation.
 pub fn taken_over(entries: &[Value], to: &str) -> Option<Vec<Value>> {
     let (given, mut kept): (Vec<&Value>, Vec<&Value>) = entries.iter().partition(|entry| is_client_side(entry));
     let newest = (*given.first()?).clone();
@@ -22,7 +22,7 @@ pub fn taken_over(entries: &[Value], to: &str) -> Option<Vec<Value>> {
     Some(std::iter::once(taker).chain(kept.into_iter().cloned()).collect())
 }
 
-/// The patch that stores the entries, if the object is still at this version.
+/// Returns a JSON patch that stores `entries` if the object still has `resource_version`.
 pub fn patch(entries: &[Value], resource_version: &str) -> Value {
     json!([
         {"op": "replace", "path": "/metadata/managedFields", "value": entries},
@@ -39,7 +39,7 @@ fn is_client_side(entry: &Value) -> bool {
     annotation.is_some() && entry["operation"] == "Update" && entry.get("subresource").is_none()
 }
 
-/// Adds a set of fields in its JSON form.
+/// Adds the field set `more`, in `FieldsV1` format, to `fields`.
 fn union(fields: &mut Map<String, Value>, more: Option<&Value>) {
     for (step, inner) in more.and_then(Value::as_object).into_iter().flatten() {
         match fields.entry(step).or_insert_with(|| json!({})) {

@@ -1,5 +1,5 @@
-//! `squall apply`: a three-way merge of the last applied manifest, the new manifest and the live object; on the server,
-//! a merge by field ownership.
+//! `squall apply`. Client-side apply is a three-way merge of the last applied manifest, the new manifest and the live
+//! object. Server-side apply merges by field ownership.
 
 mod migration;
 
@@ -16,12 +16,13 @@ use crate::modify::{ATTEMPTS, write_options};
 use crate::output::{Changes, indented, line, line_error, text, warnings};
 use crate::selection::{self, Namespaces};
 
-/// The manager of what is applied on the server.
+/// The default field manager for server-side apply.
 const SERVER_SIDE: &str = FIELD_MANAGER;
-/// The manager of what is applied here. Another name than that of other commands: server-side apply takes over what this
-/// one owns, and no more.
+/// The default field manager for client-side apply. It differs from the manager of other commands, so that a migration
+/// to server-side apply takes over only the applied fields.
 const CLIENT_SIDE: &str = "ctl-client-side-apply";
-/// The manager of the annotation after that, which keeps the way back to client-side apply.
+/// The field manager that owns the last-applied annotation after a migration, so that client-side apply can be used
+/// again.
 const KEEPER: &str = "ctl-last-applied";
 
 /// The annotation with the last applied manifest.
@@ -150,8 +151,8 @@ impl How<'_> {
         Ok((object, "serverside-applied"))
     }
 
-    /// Takes over what client-side apply owns. Returns whether there was anything, so that the manifest has to be applied
-    /// again.
+    /// Transfers the fields owned by client-side apply to the server-side manager. Returns `true` if any were
+    /// transferred, in which case the manifest must be applied again.
     async fn migrate(
         &self,
         context: &Context,
@@ -178,7 +179,7 @@ impl How<'_> {
     }
 }
 
-/// Stores the manifest in its annotation, by a manager of its own.
+/// Stores the manifest in the last-applied annotation, using a dedicated field manager.
 async fn keep_annotation(context: &Context, document: &Document) -> Result<Object, squall_client::Error> {
     let mut noted = document.clone();
     keep_applied(&mut noted);
@@ -210,13 +211,13 @@ fn patch_for(document: &Document, live: &Object) -> Value {
     patch::three_way(document.kind, &original, &document.json, &live.to_json())
 }
 
-/// The type of a patch of objects of this kind. Those of users' kinds have no strategy: for them, a merge is one of JSON.
+/// Returns the patch type for `kind`. Custom resources do not support strategic merge, so they use a JSON merge patch.
 pub const fn patch_type(kind: Kind) -> &'static str {
     if kind.is_custom() { patch::MERGE } else { patch::STRATEGIC }
 }
 
-/// Prepares a manifest for comparison: sets its namespace, and adds annotations, if only an empty map (without it, the
-/// annotations of others would be removed).
+/// Prepares a manifest for comparison: sets its namespace and ensures that it has an annotations map. Without the map,
+/// the patch would remove annotations set by other clients.
 pub fn completed(document: &mut Document) {
     let namespace = document.namespace.clone();
     if let Some(metadata) = document.json.get_mut("metadata").and_then(Value::as_object_mut)
@@ -227,7 +228,7 @@ pub fn completed(document: &mut Document) {
     manifest::annotations_mut(&mut document.json);
 }
 
-/// Stores the manifest in its own annotation, for comparison by the next apply.
+/// Stores the manifest in its own last-applied annotation, for comparison by the next apply.
 pub fn keep_applied(document: &mut Document) {
     completed(document);
     if let Some(annotations) = manifest::annotations_mut(&mut document.json) {

@@ -14,9 +14,9 @@ use crate::cli::BenchAllArgs;
 use crate::failure::Failure;
 use crate::output::{line, line_error};
 
-/// Runs the benchmarks and shows each table as soon as it is measured. One that fails does not keep the others from running.
+/// Runs the benchmarks and prints each table as soon as it is measured. A failed benchmark does not stop the others.
 pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failure> {
-    // A wrong file is refused before minutes are spent.
+    // Validate the files first, because the benchmarks take minutes.
     let earlier: Option<Record> = earlier.map(baseline::read).transpose()?;
     args.write.as_deref().map(page).transpose()?;
     let (mut record, mut failures) = (Record::default(), Vec::new());
@@ -29,7 +29,7 @@ pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failu
                 continue;
             }
         };
-        // With JSON, standard output is for the record alone.
+        // With `-o json`, keep stdout for the JSON record.
         let show = if args.output.is_some() { line_error } else { line };
         show(&table.markdown(earlier.as_ref()));
         if let Some(file) = &args.write {
@@ -46,7 +46,7 @@ pub async fn run(args: BenchAllArgs, earlier: Option<&Path>) -> Result<(), Failu
     Failure::all(failures)
 }
 
-/// Reads the page that is to be written, or creates an empty one.
+/// Reads the Markdown file to update, creating it if it does not exist.
 fn page(file: &Path) -> anyhow::Result<String> {
     let mut text = String::new();
     let opened = File::options().read(true).append(true).create(true).open(file);

@@ -1,4 +1,4 @@
-//! The ratios of a benchmark's figures to those of an earlier run.
+//! Compares a benchmark report with a baseline from an earlier run.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -10,7 +10,7 @@ use squall_cluster::own_name;
 
 use crate::failure::Failure;
 
-/// Fields that tell the elements of a list apart.
+/// The fields that identify an element of a list.
 const NAMES: [&str; 3] = ["name", "clients", "member"];
 
 /// Reads an earlier report.
@@ -21,16 +21,16 @@ pub fn read<R: DeserializeOwned>(file: &Path) -> Result<R, Failure> {
 
 fn unusable(file: &Path, error: &dyn std::fmt::Display) -> Failure {
     let (file, name) = (file.display(), own_name());
-    Failure::error(format!("{file}: {error}; store a run with \"{name} bench ... -o json > FILE\""))
+    Failure::error(format!("{file}: {error}; save a baseline with \"{name} bench ... -o json > FILE\""))
 }
 
-/// Returns a table of the figures that two reports have in common: then, now, and their ratio.
+/// Returns a table of the values that both reports contain: baseline, current value and ratio.
 pub fn table(file: &Path, now: &Value) -> Result<Vec<Vec<String>>, Failure> {
     let rows = ratios(&figures(&read(file)?), &figures(now));
     if rows.is_empty() {
-        return Err(unusable(file, &"it has no figure of this benchmark"));
+        return Err(unusable(file, &"the file has no results for this benchmark"));
     }
-    let mut cells = vec![["FIGURE", "THEN", "NOW", "RATIO"].map(str::to_owned).to_vec()];
+    let mut cells = vec![["METRIC", "BASELINE", "CURRENT", "RATIO"].map(str::to_owned).to_vec()];
     cells.extend(rows.into_iter().map(|(name, then, now)| {
         let ratio = if then == 0.0 { "-".to_owned() } else { format!("{:.2}", now / then) };
         vec![name, short(then), short(now), ratio]
@@ -46,7 +46,7 @@ fn ratios(before: &BTreeMap<String, f64>, now: &BTreeMap<String, f64>) -> Vec<(S
     now.iter().filter_map(|(name, now)| Some((name.clone(), *before.get(name)?, *now))).collect()
 }
 
-/// Returns all numbers of a report, by their places in it: `phases.create.seconds`.
+/// Returns all numbers in a report, keyed by path, like `phases.create.seconds`.
 fn figures(report: &Value) -> BTreeMap<String, f64> {
     let (mut found, mut left) = (BTreeMap::new(), vec![(String::new(), report)]);
     while let Some((place, value)) = left.pop() {
@@ -103,7 +103,7 @@ mod tests {
             table(&file, &json!({"a": 1})).unwrap_err().text()
         };
         assert!(refused("{").contains("ctl bench ... -o json"));
-        assert!(refused("{\"b\": 1}").contains("it has no figure of this benchmark"));
+        assert!(refused("{\"b\": 1}").contains("the file has no results for this benchmark"));
         fs::write(&file, "{\"a\": 2}").unwrap();
         assert_eq!(table(&file, &json!({"a": 1})).unwrap()[1], ["a", "2", "1", "0.50"]);
     }

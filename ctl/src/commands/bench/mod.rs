@@ -22,14 +22,14 @@ use crate::cli::{
 use crate::failure::Failure;
 use crate::output::{line, line_error, print_cells};
 
-/// The way to show results: in which words is up to the benchmark.
+/// Prints benchmark reports. Each benchmark supplies its own text format.
 pub struct Shown {
     /// An earlier run to compare with.
     baseline: Option<PathBuf>,
 }
 
 impl Shown {
-    /// Shows a report as JSON or in words, and its ratios to an earlier one.
+    /// Prints a report as JSON or as text, followed by its ratios to the baseline.
     fn show<R: Serialize>(
         &self,
         report: &R,
@@ -45,7 +45,7 @@ impl Shown {
         let Some(file) = &self.baseline else { return Ok(()) };
         let cells = baseline::table(file, &json)?;
         if output.is_some() {
-            // Standard output is for the report alone.
+            // Keep stdout for the JSON report.
             cells.iter().for_each(|row| line_error(&row.join("  ")));
         } else {
             print_cells(&cells, 3);
@@ -80,17 +80,17 @@ async fn failover(args: BenchFailoverArgs, shown: &Shown) -> Result<(), Failure>
     shown.show(&report, args.output, |report| {
         let Some([first, median, last]) = spread(&report.first_write_ms) else { return };
         line(&format!(
-            "first write after the leader's death: {first:.0} ms at best, {median:.0} ms in the median, {last:.0} ms at worst, of {} rounds",
+            "first write after the leader was killed: min {first:.0} ms, median {median:.0} ms, max {last:.0} ms ({} rounds)",
             report.first_write_ms.len()
         ));
     })
 }
 
 async fn rollout(args: BenchRolloutArgs, shown: &Shown) -> Result<(), Failure> {
-    // A rolling update temporarily has a quarter more pods.
+    // A rolling update temporarily runs 25% more pods.
     let (room, needed) = (i32::from(args.nodes) * 110, args.pods + args.pods.div_euclid(4) + 1);
     if room < needed {
-        let message = format!("{} nodes have room for {room} pods; rolling {} needs {needed}", args.nodes, args.pods);
+        let message = format!("{} nodes have capacity for {room} pods, but rolling out {} needs {needed}", args.nodes, args.pods);
         return Err(Failure::error(message));
     }
     let folder = tempfile::tempdir().map_err(anyhow::Error::from)?;
@@ -101,7 +101,7 @@ async fn rollout(args: BenchRolloutArgs, shown: &Shown) -> Result<(), Failure> {
         return shown.show(&report, args.output, print_rollout);
     }
     if args.beside.contains(&Workload::DaemonSet) && args.pods != i32::from(args.nodes) {
-        let message = format!("a DaemonSet has one pod on each node: {} pods need as many nodes", args.pods);
+        let message = format!("a DaemonSet runs one pod per node, so --nodes must equal --pods ({})", args.pods);
         return Err(Failure::error(message));
     }
     let told = |workload: Workload, seconds: f64| line_error(&format!("{workload:?}: {seconds:.2} s"));
@@ -173,7 +173,7 @@ async fn store(args: BenchStoreArgs, shown: &Shown) -> Result<(), Failure> {
     Failure::all(failed)
 }
 
-/// Three apiservers, and as few other members as possible.
+/// Returns options for three apiservers and as few other members as possible.
 fn store_options() -> squall_cluster::Options {
     squall_cluster::Options { controller_managers: 1, ..options_of(0, TimingProfile::K8s) }
 }
@@ -237,14 +237,14 @@ fn print_size(report: &squall_lab::bench::size::SizeReport) {
     line(&format!("listing all objects: {:.2} s", report.list_seconds));
     line(&format!("a snapshot: {:.2} s, {:.0} MiB", report.snapshot_seconds, report.snapshot_mib));
     line(&format!(
-        "p99.9 of writes by 16 clients: {:.1} ms, and {:.1} ms while snapshots are taken one after the other",
+        "p99.9 of writes by 16 clients: {:.1} ms, and {:.1} ms during continuous snapshots",
         report.write_p999_ms, report.write_p999_ms_during_snapshots
     ));
     line(&format!("a killed apiserver caught up with the others {:.2} s after its start", report.restart_seconds));
     line(&format!("a new apiserver caught up and became a voter after {:.2} s", report.new_member_seconds));
 }
 
-/// The best, the median and the worst of sorted values.
+/// Returns the minimum, median and maximum of sorted values.
 fn spread(sorted: &[f64]) -> Option<[f64; 3]> {
     Some([*sorted.first()?, *sorted.get(sorted.len() / 2)?, *sorted.last()?])
 }
@@ -253,12 +253,12 @@ fn print_startup(report: &startup::Report) {
     let seconds = &report.ready_seconds;
     if let Some([first, median, last]) = spread(seconds) {
         line(&format!(
-            "ready: {first:.2} s at best, {median:.2} s in the median, {last:.2} s at worst, of {} runs",
+            "ready: min {first:.2} s, median {median:.2} s, max {last:.2} s ({} runs)",
             seconds.len()
         ));
     }
     if let Some([_, median, _]) = spread(&report.ready_cpu_seconds) {
-        line(&format!("CPU until then: {median:.2} s in the median"));
+        line(&format!("CPU time until ready: median {median:.2} s"));
     }
     let row = |name: String, members: &[startup::Idle]| {
         let sum = |of: fn(&startup::Idle) -> f64| members.iter().map(of).sum::<f64>();
@@ -270,7 +270,7 @@ fn print_startup(report: &startup::Report) {
             format!("{:.0}", sum(|idle| idle.wake_ups)),
         ]
     };
-    let mut cells = vec![["MEMBER", "CPU", "MEMORY", "OWN SHARE", "WAKE-UPS/S"].map(str::to_owned).to_vec()];
+    let mut cells = vec![["MEMBER", "CPU", "MEMORY", "PSS", "WAKE-UPS/S"].map(str::to_owned).to_vec()];
     cells.extend(report.members.iter().map(|idle| row(idle.member.to_string(), std::slice::from_ref(idle))));
     cells.push(row("all".to_owned(), &report.members));
     print_cells(&cells, 3);

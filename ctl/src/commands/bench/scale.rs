@@ -11,14 +11,14 @@ use crate::commands::demo::options_of;
 use crate::failure::Failure;
 use crate::output::{Live, line, number, print_cells};
 
-/// Number of characters of a full progress bar.
+/// The width of the progress bar, in characters.
 const WIDTH: usize = 30;
 
-/// Runs the benchmark, and fails if the cluster misses an objective.
+/// Runs the benchmark, and fails if the cluster misses an SLO.
 pub async fn run(args: BenchScaleArgs, shown: &Shown) -> Result<(), Failure> {
     let room = usize::from(args.nodes) * 110;
     if usize::try_from(args.pods).is_ok_and(|pods| pods > room - room / 20) {
-        let message = format!("{} nodes have room for {room} pods; leave a twentieth of them free", args.nodes);
+        let message = format!("{} nodes have capacity for {room} pods, and 5% of it must stay free", args.nodes);
         return Err(Failure::error(message));
     }
     let folder = tempfile::tempdir().map_err(anyhow::Error::from)?;
@@ -26,7 +26,7 @@ pub async fn run(args: BenchScaleArgs, shown: &Shown) -> Result<(), Failure> {
     let (start, live) = (Instant::now(), RefCell::new(Live::new()));
     let told = |progress: &Progress| {
         let stamp = format!("{:6.1} s", start.elapsed().as_secs_f64());
-        // Without a terminal, a line for each tenth.
+        // Without a terminal, print one line for every 10%.
         let tenth = (progress.done * 10).checked_div(progress.of).unwrap_or(0);
         live.borrow_mut().show(&stamp, &format!("{} {tenth}", progress.phase), &[bar(progress)]);
     };
@@ -36,7 +36,7 @@ pub async fn run(args: BenchScaleArgs, shown: &Shown) -> Result<(), Failure> {
     if report.is_met() {
         return Ok(());
     }
-    Err(Failure::error("the cluster missed an objective"))
+    Err(Failure::error("the cluster missed an SLO"))
 }
 
 fn bar(progress: &Progress) -> String {
@@ -60,7 +60,7 @@ fn print(report: &Report) {
     line(&format!("{} of {} writes failed", report.writes.errors, report.writes.errors + report.writes.operations));
     let memory: Vec<String> = report.resident_mib.iter().map(|(role, mib)| format!("{role} {mib:.0} MiB")).collect();
     line(&format!("memory: {}", memory.join(", ")));
-    line(&format!("memory of all before the leaders were killed: {:.0} MiB", report.filled_mib));
+    line(&format!("total memory before the leaders were killed: {:.0} MiB", report.filled_mib));
 }
 
 #[cfg(test)]

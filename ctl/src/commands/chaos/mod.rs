@@ -1,10 +1,10 @@
-//! `squall chaos`: runs scenarios that break clusters on purpose, and reports the results.
+//! `squall chaos`: runs fault injection scenarios and reports the results.
 
 mod outputs;
 mod random;
 mod results;
 
-pub use results::PATIENCE as START_OF_REPLAY;
+pub use results::PATIENCE;
 
 use std::path::Path;
 
@@ -24,7 +24,7 @@ use crate::interruption::Interruption;
 use crate::output::{line, line_error, print_cells, text as print};
 use outputs::finish;
 
-/// Stands for the mutant that the scenario names itself.
+/// The `--mutant` value that selects the mutant declared by the scenario.
 const OWN: &str = "own";
 
 /// Runs a command.
@@ -39,12 +39,12 @@ pub async fn run(command: ChaosCommand) -> Result<(), Failure> {
     }
 }
 
-/// Marks a mistake of the user, which is found before anything starts.
+/// Marks a failure as a usage error, detected before anything starts.
 fn wrong(failure: Failure) -> Failure {
     failure.with_code(MISUSED)
 }
 
-/// Finds a scenario by its name or file. The commands of built-in scenarios work in `folder`.
+/// Finds a scenario by name or path. Built-in scenarios run their commands in `dir`.
 fn find(word: &str, folder: &Path) -> Result<Scenario, Failure> {
     if let Some(found) = built_in::find(word, folder) {
         return found.map_err(Failure::error);
@@ -53,7 +53,7 @@ fn find(word: &str, folder: &Path) -> Result<Scenario, Failure> {
     if !path.is_file() {
         let names: Vec<&str> = built_in::names().collect();
         return Err(Failure::error(format!(
-            "no scenario and no file is named {word:?}; use a file, or one of {}",
+            "no built-in scenario or file named {word:?}; the built-in scenarios are {}",
             names.join(", ")
         )));
     }
@@ -87,11 +87,11 @@ fn explain(word: &str) -> Result<(), Failure> {
     for arm in &scenario.arms {
         for expectation in &arm.expect {
             let stays = squall_api::duration::format(expectation.stays);
-            line(&format!("  {}: {}, and stays so for {stays}", arm.name, expectation.condition));
+            line(&format!("  {}: {}, holding for {stays}", arm.name, expectation.condition));
         }
     }
     if let Some(mutant) = &scenario.mutant {
-        line(&format!("\nIt fails without the protection that the mutant {mutant} disables."));
+        line(&format!("\nThe scenario fails with the mutant {mutant}, which disables a safety mechanism."));
     }
     Ok(())
 }
@@ -111,7 +111,7 @@ async fn play_all(args: ChaosRunArgs) -> Result<(), Failure> {
     finish(&records, failures, &args.outputs, args.output.is_some())
 }
 
-/// Reports an error in any scenario or flag before the first scenario runs.
+/// Validates all scenarios and flags before the first scenario runs.
 fn check(words: &[String], args: &ChaosRunArgs) -> Result<(), Failure> {
     for word in words {
         let scenario = chosen(find(word, Path::new("."))?, word, args.arm.as_deref())?;
@@ -129,15 +129,15 @@ fn check_images_of(scenario: &Scenario, word: &str) -> Result<(), Failure> {
     }
 }
 
-/// The scenario, or one arm of it.
+/// Returns the scenario, reduced to one arm if `arm` is set.
 fn chosen(scenario: Scenario, word: &str, arm: Option<&str>) -> Result<Scenario, Failure> {
     let Some(arm) = arm else { return Ok(scenario) };
     let names: Vec<String> = scenario.arms.iter().map(|arm| arm.name.clone()).collect();
-    let missing = || Failure::error(format!("{word} has no arm {arm:?}; it has {}", names.join(", ")));
+    let missing = || Failure::error(format!("{word} has no arm {arm:?}; its arms are {}", names.join(", ")));
     scenario.only(arm).ok_or_else(missing)
 }
 
-/// Runs one scenario after the other, until interrupted. The others run even if one could not.
+/// Runs the scenarios in order until interrupted. A scenario that cannot run does not stop the others.
 async fn one_by_one<T>(
     items: impl IntoIterator<Item = T>,
     play: impl AsyncFn(T) -> Result<Record, Failure>,
@@ -160,10 +160,10 @@ async fn one_by_one<T>(
     Ok((records, failures))
 }
 
-/// The mutant that the flags ask for. Fails if it does not exist.
+/// Resolves the `--mutant` flag. Fails if the mutant does not exist.
 fn mutant_of(scenario: &Scenario, asked: Option<&str>) -> Result<Option<String>, Failure> {
     let own =
-        || scenario.mutant.as_deref().ok_or_else(|| Failure::error(format!("{} has no own mutant", scenario.name)));
+        || scenario.mutant.as_deref().ok_or_else(|| Failure::error(format!("{} does not declare a mutant", scenario.name)));
     let Some(name) = asked.map(|asked| if asked == OWN { own() } else { Ok(asked) }).transpose()? else {
         return Ok(None);
     };
@@ -181,15 +181,15 @@ async fn play(word: &str, args: &ChaosRunArgs) -> Result<Record, Failure> {
     play_in(folder, &scenario, &options, kept).await
 }
 
-/// Whether to keep a cluster's folder after its scenario.
+/// When to keep a cluster's directory after its scenario.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kept {
     Always,
-    /// If the scenario failed, proved nothing, or could not run.
+    /// Only if the scenario failed, was inconclusive, or could not run.
     OfFailures,
 }
 
-/// Runs a scenario.
+/// Runs a scenario in `dir`.
 async fn play_in(folder: TempDir, scenario: &Scenario, options: &RunOptions, kept: Kept) -> Result<Record, Failure> {
     line_error(&format!("{}: {}", scenario.name, scenario.title));
     let mut record = stage::play(scenario, options, Audience::of_notes(report)).await;
@@ -199,7 +199,7 @@ async fn play_in(folder: TempDir, scenario: &Scenario, options: &RunOptions, kep
         let kept = folder.keep().join("cluster");
         let journal = kept.join("data/apiserver-0/journal");
         line_error(&format!("the logs are in {}", kept.join("logs").display()));
-        line_error(&format!("look at any revision: {} ui {}", own_name(), journal.display()));
+        line_error(&format!("inspect any revision with: {} ui {}", own_name(), journal.display()));
         if let Ok(record) = &mut record {
             record.journal = Some(journal);
         }
@@ -207,7 +207,7 @@ async fn play_in(folder: TempDir, scenario: &Scenario, options: &RunOptions, kep
     Ok(record?)
 }
 
-/// Prints a note of a run.
+/// Prints a progress note of a run.
 pub fn report(note: &Note) {
     line_error(&format!("{:6.1} s  {:<20} {}", note.at.as_secs_f64(), note.arm, note.text));
 }

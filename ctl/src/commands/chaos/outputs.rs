@@ -1,4 +1,4 @@
-//! Writes the results of runs: a report, JUnit XML, and files from which a later command makes one report of many.
+//! Writes the results of scenario runs: an HTML report, JUnit XML, and the results file for `chaos merge`.
 
 use std::path::{Path, PathBuf};
 
@@ -10,7 +10,7 @@ use crate::cli::ReportArgs;
 use crate::failure::Failure;
 use crate::output::{line, line_error, print_cells};
 
-/// Fails if a file could not be written at the end.
+/// Checks up front that the output files can be written.
 pub fn check(args: &ReportArgs) -> Result<(), Failure> {
     [&args.report, &args.junit, &args.results].into_iter().flatten().try_for_each(|path| writable(path))
 }
@@ -19,7 +19,7 @@ fn writable(path: &Path) -> Result<(), Failure> {
     let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."));
     let opened = match path.exists() {
         true => std::fs::OpenOptions::new().append(true).open(path),
-        // Leaves nothing behind if the run does not come to its end.
+        // An unnamed temporary file leaves nothing behind if the run is interrupted.
         false => tempfile::tempfile_in(folder),
     };
     opened.map(drop).map_err(|error| Failure::error(format!("writing {}: {error}", path.display())))
@@ -42,7 +42,7 @@ pub fn finish(records: &[Record], failures: Vec<Failure>, args: &ReportArgs, as_
     verdict(&runs)
 }
 
-/// Writes the files that the flags name.
+/// Writes the output files requested by the flags.
 pub fn files(runs: &[Summary], args: &ReportArgs) -> Result<(), Failure> {
     write(args.report.as_ref(), || Ok(html::html(runs)))?;
     write(args.junit.as_ref(), || Ok(junit::junit(runs)))?;

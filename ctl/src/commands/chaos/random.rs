@@ -1,4 +1,4 @@
-//! `squall chaos random`: runs scenarios that a seed determines, and finds the faults that cause a failure.
+//! `squall chaos random`: runs scenarios generated from a seed, and finds the faults that cause a failure.
 
 use squall_lab::random::{scenario, with_faults};
 use squall_lab::report::text;
@@ -15,7 +15,7 @@ use crate::cli::{ChaosRandomArgs, Shard};
 use crate::failure::Failure;
 use crate::output::{line_error, text as print};
 
-/// Runs one scenario after the other. The others run even if one fails.
+/// Runs the scenarios in order. A failed scenario does not stop the others.
 pub async fn run(args: ChaosRandomArgs) -> Result<(), Failure> {
     check(&args).map_err(wrong)?;
     let first = args.seed.unwrap_or_else(|| fastrand::u64(..1_000_000));
@@ -24,18 +24,18 @@ pub async fn run(args: ChaosRandomArgs) -> Result<(), Failure> {
     finish(&records, failures, &args.outputs, args.output.is_some())
 }
 
-/// Whether a run belongs to this machine's share.
+/// Returns whether the run with this index belongs to `shard`.
 fn is_mine(shard: Option<Shard>, place: u64) -> bool {
     shard.is_none_or(|Shard { number, of }| place.checked_rem(of) == number.checked_rem(of))
 }
 
-/// Reports an error in any flag before the first scenario runs.
+/// Validates the flags before the first scenario runs.
 fn check(args: &ChaosRandomArgs) -> Result<(), Failure> {
     if let Some(name) = &args.mutant {
         mutants::find(name).map_err(Failure::error)?;
     }
     if !(0..args.runs).any(|place| is_mine(args.shard, place)) {
-        return Err(Failure::error("this share has no runs: there are fewer runs than shares"));
+        return Err(Failure::error("this shard is empty: there are fewer runs than shards"));
     }
     outputs::check(&args.outputs)
 }
@@ -53,11 +53,11 @@ async fn one(seed: u64, args: &ChaosRandomArgs) -> Result<Record, Failure> {
         Outcome::Fail if !args.no_shrink => shrink(&whole, kept, args).await?,
         Outcome::Fail | Outcome::Degraded | Outcome::Inconclusive => kept,
     };
-    line_error(&format!("repeat with: {}", command(seed, args, &needed)));
+    line_error(&format!("reproduce with: {}", command(seed, args, &needed)));
     Ok(record)
 }
 
-/// Leaves out one fault after the other, and keeps those without which the scenario does not fail.
+/// Removes the faults one at a time, and returns those that are needed to reproduce the failure.
 async fn shrink(whole: &Scenario, mut kept: Vec<usize>, args: &ChaosRandomArgs) -> Result<Vec<usize>, Failure> {
     for fault in kept.clone() {
         let fewer: Vec<usize> = kept.iter().copied().filter(|other| *other != fault).collect();

@@ -1,5 +1,5 @@
-//! The results of earlier runs: `squall chaos merge` makes one report of those of several machines, and `replay` serves the
-//! state of a journal until interrupted.
+//! Commands for the results of earlier runs: `squall chaos merge` combines the results of several shards, and `squall
+//! chaos replay` serves the state in a journal.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{indented, line};
 
-/// Makes the report. The exit code is that of the worst run.
+/// Writes the merged report. The exit code is that of the worst run.
 pub fn merge(args: &MergeArgs) -> Result<(), Failure> {
     let runs = read(args).map_err(wrong)?;
     if args.output.is_some() {
@@ -25,7 +25,7 @@ pub fn merge(args: &MergeArgs) -> Result<(), Failure> {
     outputs::verdict(&runs)
 }
 
-/// Reads all results first: a file that is missing is no pass.
+/// Reads all result files. A missing file is an error, so that a lost shard cannot count as a pass.
 fn read(args: &MergeArgs) -> Result<Vec<Summary>, Failure> {
     outputs::check(&args.outputs)?;
     let mut runs: Vec<Summary> = Vec::new();
@@ -33,19 +33,19 @@ fn read(args: &MergeArgs) -> Result<Vec<Summary>, Failure> {
         let of_file = |error: String| Failure::error(format!("{}: {error}", path.display()));
         let text = std::fs::read(path).map_err(|error| of_file(error.to_string()))?;
         let more: Vec<Summary> =
-            serde_json::from_slice(&text).map_err(|error| of_file(format!("these are no results of runs: {error}")))?;
+            serde_json::from_slice(&text).map_err(|error| of_file(format!("invalid results file: {error}")))?;
         runs.extend(more);
     }
     if runs.is_empty() {
-        return Err(Failure::error("the files have no runs"));
+        return Err(Failure::error("the files contain no runs"));
     }
     Ok(runs)
 }
 
-/// How long its only apiserver may take to start.
+/// How long to wait for the replay's apiserver to start.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
-/// Serves until interrupted, and removes everything.
+/// Serves the journal until interrupted, and then deletes the replay directory.
 pub async fn replay(args: ReplayArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let (mut cluster, summary) = Cluster::replay(&args.dir, &args.journal, args.revision)?;
@@ -53,9 +53,9 @@ pub async fn replay(args: ReplayArgs) -> Result<(), Failure> {
         cluster.start_all()?;
         let client = cluster.client()?;
         wait_until_ready(&mut cluster, &client, PATIENCE).await?;
-        line(&format!("{} objects at revision {}; nothing in it can be changed", summary.objects, summary.revision));
+        line(&format!("{} objects at revision {} (read-only)", summary.objects, summary.revision));
         line(&format!("kubeconfig: {}", cluster.kubeconfig().display()));
-        line("press Ctrl-C to end");
+        line("press Ctrl-C to stop");
         std::future::pending::<anyhow::Result<()>>().await
     };
     let served = tokio::select! {

@@ -10,7 +10,7 @@ use crate::failure::Failure;
 use crate::interruption::Interruption;
 use crate::output::{indented, line, line_error};
 
-/// Writes the plan and says what to do with it.
+/// Writes the plan and prints the next steps.
 pub fn plan(args: &PlanArgs) -> Result<(), Failure> {
     let path = args.hosts.display().to_string();
     let text = files::text(&args.hosts).map_err(|error| Failure::error(format!("reading {path}: {error}")))?;
@@ -19,7 +19,7 @@ pub fn plan(args: &PlanArgs) -> Result<(), Failure> {
     if let Some(path) = &args.values {
         let values = serde_json::to_vec_pretty(&hosts::values(&args.plan)?).map_err(Failure::error)?;
         write_private(path, &values)?;
-        line_error(&format!("wrote {}, which has the cluster's secrets", path.display()));
+        line_error(&format!("wrote {}, which contains the cluster's secrets", path.display()));
         line(&format!("Next: helm install squall packaging/chart --values {}", path.display()));
         return Ok(());
     }
@@ -34,7 +34,7 @@ pub fn plan(args: &PlanArgs) -> Result<(), Failure> {
         plan.nodes,
         args.plan.display()
     ));
-    line("Copy each host's folder to it, and run its command there as root, beside the copy:");
+    line("Copy each directory to its host, then run this as root in the directory that contains the copy:");
     let width = plan.steps.iter().map(|step| step.host.len()).max().unwrap_or(0).max("here".len());
     for step in &plan.steps {
         let host = if step.host.is_empty() { "here" } else { &step.host };
@@ -44,7 +44,7 @@ pub fn plan(args: &PlanArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Runs the members of this host until a signal comes.
+/// Runs this host's members until interrupted by a signal.
 pub async fn join(args: &JoinArgs) -> Result<(), Failure> {
     let mut interruption = Interruption::listen()?;
     let mut joined = Joined::start(&args.folder, args.elsewhere.as_deref())?;
@@ -60,7 +60,7 @@ pub async fn join(args: &JoinArgs) -> Result<(), Failure> {
             }
             news = joined.look_after() => {
                 let News { member, end, log } = news?;
-                line_error(&format!("{member} ended ({end}) and was started again; its log is {}", log.display()));
+                line_error(&format!("{member} exited ({end}) and was restarted; its log is {}", log.display()));
             }
             _ = interruption.wait() => {}
         }
@@ -68,7 +68,7 @@ pub async fn join(args: &JoinArgs) -> Result<(), Failure> {
     Ok(joined.stop()?)
 }
 
-/// Takes a host out of the cluster.
+/// Removes a host from the cluster.
 pub async fn leave(args: &LeaveArgs) -> Result<(), Failure> {
     hosts::leave(&args.plan, &args.host).await?;
     line(&format!("{} has left the cluster", args.host));

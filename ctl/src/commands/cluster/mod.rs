@@ -1,4 +1,4 @@
-//! `squall cluster`: starts, inspects, breaks and stops a local cluster.
+//! `squall cluster`: starts, inspects and stops a local cluster and its members.
 
 mod hosts;
 mod status;
@@ -55,7 +55,7 @@ pub async fn run(command: ClusterCommand) -> Result<(), Failure> {
 }
 
 fn open(dir: &DirArgs) -> Result<Cluster, Failure> {
-    // Members that are started by hand outlive this command.
+    // Members started by these commands keep running after the command exits.
     Ok(Cluster::open(&cluster_folder(dir)?, Lifetime::Detached)?)
 }
 
@@ -76,7 +76,7 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
     let failed = match ready {
         Ok(failed) => failed,
         Err(error) => {
-            // Leave nothing half started, and do not touch members that were running before.
+            // Stop only the members that this command started.
             cluster.end_only(&started)?;
             return Err(error.into());
         }
@@ -103,14 +103,14 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
         return Ok(());
     }
     let Some(pid) = args.end_with else {
-        line("press Ctrl-C to stop the cluster; its data stays");
+        line("press Ctrl-C to stop the cluster; its data is kept");
         interruption.wait().await;
         cluster.down()?;
         return Ok(());
     };
     line(&format!("the cluster ends with process {pid}"));
     tokio::select! {
-        // One that is gone already has ended.
+        // Completes immediately if the process has already exited.
         _ = ended(pid) => {}
         _ = interruption.wait() => {}
     }
@@ -122,25 +122,25 @@ async fn up(args: UpArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Says which things are not as a user may expect.
+/// Returns notes about behavior that may surprise the user.
 fn notices(cluster: &Cluster) -> Vec<String> {
     let other = other_kubeconfig(cluster).map(|other| {
-        format!("note: KUBECONFIG names another cluster ({}); get and all other verbs go there", other.display())
+        format!("note: KUBECONFIG points to another cluster ({}); commands like get will use that cluster", other.display())
     });
     let carried = cluster.carries_low_ports().then(|| {
-        "note: ordinary users may not listen on ports below 1024. Another port carries each: 40080 carries 80, as in \
+        "note: unprivileged users cannot listen on ports below 1024, so these ports are remapped: 80 becomes 40080, as in \
          http://EXTERNAL-IP:40080"
             .to_owned()
     });
     other.into_iter().chain(carried).collect()
 }
 
-/// Describes members that have ended on their own, and how to replace them. The others run on.
+/// Describes the members that exited unexpectedly, and the commands that repair the cluster.
 fn advice(dir: &DirArgs, failed: &[Failed]) -> String {
     let folder = dir.dir.as_ref().map(|dir| format!(" --dir {}", dir.display())).unwrap_or_default();
     let name = own_name();
     let mut lines: Vec<String> = failed.iter().map(|failed| failed.reason.clone()).collect();
-    lines.push("The other members run on. Repair the cluster with:".to_owned());
+    lines.push("The other members are still running. Repair the cluster with:".to_owned());
     for Failed { member, .. } in failed {
         lines.push(match member.role {
             Role::Apiserver => {
@@ -152,23 +152,23 @@ fn advice(dir: &DirArgs, failed: &[Failed]) -> String {
     lines.join("\n")
 }
 
-/// Opens the cluster in the folder, or creates one. Fails if an existing cluster has other options than the flags.
+/// Opens the cluster in the directory, or creates it. Fails if an existing cluster's options differ from the flags.
 fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     let lifetime = if args.detach { Lifetime::Detached } else { Lifetime::Attached };
     let folder = &cluster_folder(&args.dir)?;
     let wanted = options_of_shape(&args.shape)?;
     let orphans = end_orphans_of(folder)?;
     if orphans > 0 {
-        line_error(&format!("stopped {orphans} processes of a cluster whose folder was removed"));
+        line_error(&format!("stopped {orphans} processes of a cluster whose directory was removed"));
     }
     let found = Cluster::exists(folder);
     let cluster =
         if found { Cluster::open(folder, lifetime)? } else { Cluster::create(folder, wanted.clone(), lifetime)? };
-    // Compared in either case: another launcher may have made it just now.
+    // Compare even after creating: another launcher may have created the cluster concurrently.
     if !is_as_asked(cluster.options(), &args.shape, &wanted) {
         return Err(Failure::error(format!(
-            "the cluster in {} was created with other options; remove it with \"{} cluster down --delete\", or use \
-             another folder with --dir",
+            "the cluster in {} was created with different options; remove it with \"{} cluster down --delete\", or use \
+             another directory with --dir",
             folder.display(),
             own_name()
         )));
@@ -179,7 +179,7 @@ fn find_or_create(args: &UpArgs) -> Result<Cluster, Failure> {
     Ok(cluster)
 }
 
-/// The options of a new cluster.
+/// Returns the options for a new cluster.
 pub fn options_of_shape(shape: &ShapeArgs) -> Result<Options, Failure> {
     let images = match &shape.images {
         Some(path) => {
@@ -210,7 +210,7 @@ fn sorted(parts: &[Part]) -> Vec<Part> {
     parts.iter().copied().collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// Whether a cluster has every option that was requested explicitly.
+/// Returns whether the cluster has every option that was set explicitly.
 fn is_as_asked(has: &Options, asked: &ShapeArgs, wanted: &Options) -> bool {
     (asked.apiservers.is_none() || has.apiservers == wanted.apiservers)
         && (asked.controller_managers.is_none() || has.controller_managers == wanted.controller_managers)
@@ -253,16 +253,16 @@ async fn add(args: &AddArgs) -> Result<(), Failure> {
         Ok(added) => added,
         Err(signal) => return Err(half_added(&args.dir, &before, signal)?),
     };
-    line(&format!("{added} added: it has caught up and votes"));
+    line(&format!("{added} added: it has caught up and is a voter"));
     Ok(())
 }
 
-/// Describes what an interrupted addition has left, and the remedy.
+/// Describes the state after an interrupted `cluster add`, and how to clean it up.
 fn half_added(dir: &DirArgs, before: &[MemberName], signal: &str) -> Result<Failure, Failure> {
     let new = open(dir)?.members().into_iter().find(|member| !before.contains(member));
     Ok(Failure::error(match new {
         Some(new) => format!(
-            "interrupted by {signal}: {new} may be half added; remove it with \"{} cluster remove {new}\"",
+            "interrupted by {signal}: {new} may be partially added; remove it with \"{} cluster remove {new}\"",
             own_name()
         ),
         None => format!("interrupted by {signal}: nothing was added"),
@@ -300,7 +300,7 @@ fn logs(args: &LogsArgs) -> Result<(), Failure> {
     for member in cluster.named(&args.member)? {
         let path = cluster.log(member);
         let unreadable = |error: io::Error| Failure::error(format!("reading {}: {error}", path.display()));
-        // Line by line: a log may be longer than memory.
+        // Read line by line, because the log may not fit in memory.
         for line in BufReader::new(File::open(&path).map_err(unreadable)?).split(b'\n') {
             text(&format!("{}\n", String::from_utf8_lossy(&line.map_err(unreadable)?)));
         }
@@ -308,7 +308,8 @@ fn logs(args: &LogsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Opens a cluster to stop it. If its folder is gone or damaged, stops its processes. `None` if nothing else is left.
+/// Opens a cluster in order to stop it. If the directory is missing or damaged, stops the processes that were running
+/// in it, and returns `None` if the cluster no longer exists.
 fn open_to_end(dir: &DirArgs) -> Result<Option<Cluster>, Failure> {
     let failure = match open(dir) {
         Ok(cluster) => return Ok(Some(cluster)),
@@ -325,7 +326,7 @@ fn open_to_end(dir: &DirArgs) -> Result<Option<Cluster>, Failure> {
 fn down(args: &DownArgs) -> Result<(), Failure> {
     let folder = cluster_folder(&args.dir)?;
     if args.delete && args.dir.dir.is_none() && folder != Path::new(FOLDER) {
-        let advice = format!("the cluster is in {0}, above this folder; to delete it, add --dir {0}", folder.display());
+        let advice = format!("the cluster is in {0}, outside this directory; to delete it, add --dir {0}", folder.display());
         return Err(Failure::error(advice));
     }
     let folder = folder.display();
@@ -339,7 +340,7 @@ fn down(args: &DownArgs) -> Result<(), Failure> {
     line("all members have stopped");
     line(&match gone {
         true => format!("removed {folder}"),
-        false => format!("removed the cluster from {folder}; other files in it stay"),
+        false => format!("removed the cluster from {folder}; other files in the directory were kept"),
     });
     Ok(())
 }

@@ -13,7 +13,7 @@ const GAP: usize = 3;
 const HEADINGS: [&str; 11] =
     ["MEMBER", "STATE", "PID", "MEMORY", "ROLE", "READY", "TERM", "APPLIED", "LAG", "REVISION", "HASH"];
 
-/// Shows the status of every member and the faults in force.
+/// Shows the status of every member and the active faults.
 pub async fn status(args: StatusArgs) -> Result<(), Failure> {
     let cluster = open(&args.dir)?;
     let rows = cluster.standings(&cluster.client()?).await;
@@ -33,7 +33,7 @@ pub async fn status(args: StatusArgs) -> Result<(), Failure> {
     for fault in faults.iter().filter(|fault| !cluster.members().contains(&fault.member)) {
         line_error(&format!("{} is {}", fault.member, fault.text));
     }
-    // Faults of processes are visible in their rows.
+    // Process faults are already visible in the member rows.
     for fault in faults.iter().filter(|fault| !fault.receipt.is_empty()) {
         line_error(&format!("fault {} on {}: {} ({} so far)", fault.name, fault.member, fault.text, fault.receipt));
     }

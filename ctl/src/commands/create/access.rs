@@ -1,4 +1,4 @@
-//! The roles and bindings that commands describe.
+//! Builds the roles and bindings of `squall create`.
 
 use serde_json::{Map, Value, json};
 use squall_api::Kind;
@@ -36,7 +36,7 @@ pub fn cluster_role(args: &CreateClusterRoleArgs) -> Result<Value, Failure> {
     Ok(object(VERSION, "ClusterRole", &args.name, json!({"rules": rules})))
 }
 
-/// Builds one rule for each API group: `deployments.apps/scale` is of the group `apps`.
+/// Builds one rule for each API group. For example, `deployments.apps/scale` belongs to the group `apps`.
 fn rules(args: &RuleArgs) -> Result<Vec<Value>, Failure> {
     if args.verb.is_empty() {
         return Err(Failure::error("at least one verb must be specified"));
@@ -44,7 +44,7 @@ fn rules(args: &RuleArgs) -> Result<Vec<Value>, Failure> {
     let mut groups: Vec<(String, Vec<String>)> = Vec::new();
     for word in &args.resource {
         let (word, part) = word.split_once('/').map_or((word.as_str(), String::new()), |(w, p)| (w, format!("/{p}")));
-        // A kind that is not known here is taken as it is written.
+        // An unknown resource is used as written.
         let (group, resource) = match Kind::of_word(word) {
             Some(kind) => (kind.info().group, kind.info().plural),
             None => word.split_once('.').map_or(("", word), |(resource, group)| (group, resource)),

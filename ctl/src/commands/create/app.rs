@@ -1,4 +1,4 @@
-//! The objects that `squall create deployment` and `squall create service` describe.
+//! Builds the objects of `squall create deployment` and `squall create service`.
 
 use serde_json::{Value, json};
 use squall_api::names::SUFFIX_ALPHABET;
@@ -37,7 +37,7 @@ pub fn deployment(args: &CreateDeploymentArgs) -> Result<Value, Failure> {
     Ok(deployment)
 }
 
-/// kubectl names containers after their images. One whose name had to change gets a random end.
+/// Derives a container name from an image, as kubectl does. A name that needs sanitizing gets a random suffix.
 fn container_name(image: &str) -> String {
     let last = image.trim_start_matches("process:").rsplit('/').next().unwrap_or(image);
     let name = last.split([':', '@']).next().unwrap_or(last);
@@ -86,7 +86,7 @@ fn described(form: &str, args: &CreateServiceArgs, more: Option<(&str, Value)>) 
     Ok(service)
 }
 
-/// Reads `80`, `80:8080` or `80:http`.
+/// Parses `80`, `80:8080` or `80:http`.
 fn port(text: &str) -> Result<Value, Failure> {
     let (port, target) = text.split_once(':').unwrap_or((text, text));
     let port = port.parse::<u16>().map_err(|_| Failure::error(format!("invalid port {port:?}")))?;

@@ -1,4 +1,4 @@
-//! Config maps and secrets, and where their entries come from: words, files, folders, and files of variables.
+//! Builds ConfigMaps and Secrets from literals, files, directories and env files.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -17,10 +17,10 @@ use crate::cli::{
 };
 use crate::failure::Failure;
 
-/// The key under which Docker's own file is kept.
+/// The Secret key that holds the Docker config file.
 const REGISTRIES: &str = ".dockerconfigjson";
 
-/// Values that are not text go where bytes belong.
+/// Builds a ConfigMap. Values that are not UTF-8 go into `binaryData`.
 pub fn config_map(args: &CreateConfigMapArgs) -> Result<Value, Failure> {
     let (mut texts, mut others) = (Map::new(), Map::new());
     for (key, value) in Entries::of(&args.entries, "ConfigMap", &args.name)?.values {
@@ -85,7 +85,7 @@ fn registry(args: &CreateRegistrySecretArgs) -> Result<Value, Failure> {
     Ok(entries.into_secret(Some("kubernetes.io/dockerconfigjson")))
 }
 
-/// The values of an object, by key.
+/// The entries of a ConfigMap or Secret, by key.
 struct Entries<'a> {
     kind: &'static str,
     name: &'a str,
@@ -138,7 +138,7 @@ impl<'a> Entries<'a> {
         Ok(())
     }
 
-    /// Adds `FILE`, `KEY=FILE`, or each file of a folder.
+    /// Adds `FILE`, `KEY=FILE`, or every file in a directory.
     fn add_files(&mut self, source: &str) -> Result<(), Failure> {
         let (key, path) = match source.split_once('=') {
             None => (None, source),
@@ -174,7 +174,7 @@ impl<'a> Entries<'a> {
     }
 }
 
-/// Returns the names of the files of a folder, without its folders and links, in order.
+/// Returns the sorted names of the regular files in a directory, skipping subdirectories and symlinks.
 fn files_of(folder: &str) -> io::Result<Vec<String>> {
     let mut names = Vec::new();
     for entry in std::fs::read_dir(folder)? {
@@ -200,7 +200,7 @@ fn unreadable(path: &str, error: &io::Error) -> Failure {
     Failure::error(format!("error reading {path}: {reason}"))
 }
 
-/// Reads lines like `KEY=VALUE`. A key alone has the value that it has for this program.
+/// Parses `KEY=VALUE` lines. A key without a value takes its value from the environment of this process.
 fn variables(text: &str) -> Result<Vec<(String, String)>, Failure> {
     let lines = text.lines().map(str::trim_start).filter(|line| !line.is_empty() && !line.starts_with('#'));
     let pairs = lines.map(|line| {

@@ -1,4 +1,4 @@
-//! The ingress that `squall create ingress` describes.
+//! Builds the Ingress of `squall create ingress`.
 
 use serde_json::{Map, Value, json};
 
@@ -56,7 +56,7 @@ struct Rule<'a> {
 }
 
 impl<'a> Rule<'a> {
-    /// Reads `HOST/PATH=SERVICE:PORT[,tls[=SECRET]]`.
+    /// Parses `HOST/PATH=SERVICE:PORT[,tls[=SECRET]]`.
     fn of(text: &'a str) -> Option<Self> {
         let (target, tls) = text.split_once(',').map_or((text, None), |(target, tls)| (target, Some(tls)));
         let secret = match tls {
@@ -73,7 +73,7 @@ impl<'a> Rule<'a> {
     }
 }
 
-/// Reads `SERVICE:PORT`, with the number or the name of the port.
+/// Parses `SERVICE:PORT`, where the port is a number or a name.
 fn backend(text: &str) -> Option<Value> {
     let (service, port) = text.split_once(':')?;
     let is_word = |word: &str| {
@@ -100,7 +100,7 @@ fn by_host(rules: &[Rule<'_>]) -> Vec<Value> {
     hosts.into_iter().map(of_host).collect()
 }
 
-/// Returns the hosts of each secret. Of several secrets for a host, the first counts.
+/// Returns the TLS entries, one for each secret. If a host has several secrets, the first is used.
 fn by_secret(rules: &[Rule<'_>]) -> Vec<Value> {
     let mut secrets: Vec<(&str, Vec<&str>)> = Vec::new();
     for rule in rules {

@@ -1,4 +1,4 @@
-//! `squall create job`: a job of an image, or one that a cron job would start. And `squall create cronjob`.
+//! `squall create job` and `squall create cronjob`. A Job is built from an image or from a CronJob's template.
 
 use serde_json::{Value, json};
 use squall_api::batch::v1::{CronJob, Job};
@@ -58,7 +58,7 @@ fn pod(name: &str, image: &str, command: &[String], restart: &str) -> Value {
     json!({"containers": [container], "restartPolicy": restart})
 }
 
-/// Makes the job that the cron job would start now. The cron job controls it like its own.
+/// Builds a Job from the CronJob's template, with the CronJob as its controller.
 fn of_cron_job(name: &str, cron_job: &Value) -> Value {
     let template = &cron_job["spec"]["jobTemplate"];
     let mut job = object(VERSION, "Job", name, json!({"spec": template["spec"]}));

@@ -1,4 +1,4 @@
-//! The quotas, disruption budgets and classes of priority that `squall create` describes.
+//! Builds the ResourceQuotas, PodDisruptionBudgets and PriorityClasses of `squall create`.
 
 use serde_json::{Map, Value, json};
 use squall_api::quantity::{self, Quantity};
@@ -22,7 +22,7 @@ pub fn quota(args: &CreateQuotaArgs) -> Result<Value, Failure> {
     Ok(object("v1", "ResourceQuota", &args.name, json!({"spec": spec})))
 }
 
-/// Reads `cpu=500m`.
+/// Parses `cpu=500m`.
 fn limit(text: &str) -> Result<(String, Value), Failure> {
     let parts = text.split_once('=').filter(|(_, amount)| !amount.contains('='));
     let (resource, amount) =
@@ -79,13 +79,13 @@ mod tests {
         let Command::Change(ChangeCommand::Create(args)) = Cli::try_parse_from(words).unwrap().command else {
             unreachable!()
         };
-        let made = match args.what.unwrap() {
+        let built = match args.what.unwrap() {
             CreateCommand::Quota(args) => quota(&args),
             CreateCommand::Poddisruptionbudget(args) => budget(&args),
             CreateCommand::Priorityclass(args) => Ok(priority_class(&args)),
             _ => unreachable!(),
         };
-        made.map_err(|failure| failure.text())
+        built.map_err(|failure| failure.text())
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `squall create`: creates objects from files or by name.
+//! `squall create`: creates objects from files or from arguments.
 
 mod access;
 mod app;
@@ -21,7 +21,7 @@ use crate::manifests;
 use crate::modify::write_options;
 use crate::output::{Changes, warnings};
 
-/// The line about an object that a command has created.
+/// The outcome that is printed for a created object.
 pub const CREATED: &str = "created";
 
 /// Creates each object; continues after a failure.
@@ -52,7 +52,7 @@ pub async fn run(context: &Context, args: CreateArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-/// How objects are created.
+/// The settings shared by the create requests of one command.
 struct Creation<'a> {
     context: &'a Context,
     changes: &'a Changes,
@@ -79,7 +79,7 @@ async fn by_name(context: &Context, command: CreateCommand) -> Result<(), Failur
     store(context, (kind, json), &args, CREATED).await
 }
 
-/// Creates an object that a command describes, and says that it is done.
+/// Creates an object that was built from arguments, and reports it with the outcome `done`.
 pub async fn store(
     context: &Context,
     (kind, json): (Kind, Value),
@@ -105,7 +105,8 @@ pub async fn store(
     changes.report(&object, done)
 }
 
-/// Returns what kubectl says that it has failed to create; `None` for kinds whose error it shows as it is.
+/// Returns how kubectl names the object in its "failed to create" error, or `None` for kinds whose errors it prints
+/// unchanged.
 fn creating(json: &Value) -> Option<String> {
     match json["kind"].as_str()? {
         "Secret" => Some("secret".to_owned()),
@@ -118,7 +119,7 @@ fn creating(json: &Value) -> Option<String> {
     }
 }
 
-/// Builds the object that a command describes.
+/// Builds the object that a subcommand describes.
 fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
     Ok(match command {
         CreateCommand::Namespace { name, change } => {
@@ -133,7 +134,7 @@ fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
             let (secret, change) = data::secret(command)?;
             (Kind::Secret, secret, change)
         }
-        CreateCommand::Token(_) | CreateCommand::Job(_) => return Err(Failure::error("it needs more than its flags")),
+        CreateCommand::Token(_) | CreateCommand::Job(_) => return Err(Failure::error("cannot build the object from flags alone")),
         CreateCommand::Cronjob(args) => named(job::scheduled(&args), args.change)?,
         CreateCommand::Poddisruptionbudget(args) => named(limits::budget(&args)?, args.change)?,
         CreateCommand::Quota(args) => named(limits::quota(&args)?, args.change)?,
@@ -154,7 +155,7 @@ fn made(command: CreateCommand) -> Result<(Kind, Value, ChangeArgs), Failure> {
     })
 }
 
-/// Adds the kind that an object names itself.
+/// Looks up the kind of `json` from its `apiVersion` and `kind` fields.
 fn named(json: Value, change: ChangeArgs) -> Result<(Kind, Value, ChangeArgs), Failure> {
     let word = |field: &str| json[field].as_str().unwrap_or_default();
     let kind = Kind::of_manifest(word("apiVersion"), word("kind"));

@@ -1,4 +1,4 @@
-//! `squall create token`: a token of a service account, or a kubeconfig that acts as it.
+//! `squall create token`: prints a service account token, or a kubeconfig that uses the token.
 
 use prost::Message;
 use serde_json::json;
@@ -11,7 +11,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{line, text};
 
-/// Asks for a token, and prints it.
+/// Requests a token and prints it.
 pub async fn run(context: &Context, args: CreateTokenArgs) -> Result<(), Failure> {
     let issued = request(context, &args).await?;
     match args.output {

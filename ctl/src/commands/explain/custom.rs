@@ -1,4 +1,4 @@
-//! Describes the fields of a kind that users have defined, by its schema.
+//! Describes the fields of a custom resource, using its CRD's schema.
 
 use squall_api::Kind;
 use squall_api::apiextensions::v1::{CustomResourceDefinition, JsonSchemaProps};
@@ -9,7 +9,7 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::line;
 
-/// How deep a schema is shown.
+/// The maximum depth to which a schema is shown.
 const DEEPEST: usize = 40;
 
 /// Describes a kind or one of its fields.
@@ -18,7 +18,7 @@ pub(super) async fn explain(context: &Context, args: &ExplainArgs) -> Result<(),
     let kind = context.kind(path.next().unwrap_or_default()).await?;
     let definitions = context.client.kinds(&kind.info().plural_group()).await?;
     let root = definitions.first().and_then(|definition| schema_of(definition, kind));
-    let mut schema = root.ok_or_else(|| Failure::error(format!("{} is not described", kind.info().kind)))?;
+    let mut schema = root.ok_or_else(|| Failure::error(format!("no schema is available for {}", kind.info().kind)))?;
     let mut named = None;
     for name in path {
         let found = element(schema).properties.get(name);
@@ -48,7 +48,7 @@ fn schema_of(definition: &CustomResourceDefinition, kind: Kind) -> Option<&JsonS
     version.schema.as_ref()?.open_apiv3_schema.as_ref()
 }
 
-/// The schema of the elements of a list or a map, and of those of lists in lists; of anything else, its own.
+/// Returns the innermost element schema of a list or map, or `schema` itself for any other type.
 fn element(schema: &JsonSchemaProps) -> &JsonSchemaProps {
     let items = schema.items.as_ref().and_then(|items| items.schema.as_deref());
     let values = schema.additional_properties.as_ref().and_then(|more| more.schema.as_deref());

@@ -66,11 +66,11 @@ fn show_kind(kind: Kind) {
     line("");
 }
 
-/// Stands for the type of a field that has no fields itself.
+/// A placeholder for the type of a field that has no nested fields.
 static EMPTY: Message = Message { name: "", custom_json: true, atomic: false, doc: "", fields: &[] };
 
 fn message_of(kind: Kind) -> Result<&'static Message, Failure> {
-    Message::find(kind.info().message).ok_or_else(|| Failure::error(format!("{} is not described", kind.info().kind)))
+    Message::find(kind.info().message).ok_or_else(|| Failure::error(format!("no schema is available for {}", kind.info().kind)))
 }
 
 /// The fields of a message and of its inlined messages, sorted by name.
@@ -113,7 +113,7 @@ fn show_tree(field: &'static Field, depth: usize, within: &mut Vec<usize>) {
     heading(field, depth);
     if let FieldKind::Message(index) = field.kind
         && !MESSAGES[index].custom_json
-        // A schema has schemas within it, each of which has.
+        // Some types are recursive: a schema contains schemas.
         && !within.contains(&index)
     {
         within.push(index);

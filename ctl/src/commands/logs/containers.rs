@@ -1,29 +1,29 @@
-//! The containers of a pod whose logs are meant. Pure.
+//! Selects the containers of a pod whose logs to show.
 
 use squall_api::core::v1::Pod;
 
-/// The annotation by which a pod names its most interesting container.
+/// The annotation that names a pod's default container.
 const DEFAULT: &str = "kubectl.kubernetes.io/default-container";
 
-/// The containers that a command asks for.
+/// The containers that a command requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Asked<'a> {
-    /// Whichever is the most interesting.
+    /// The pod's default container.
     Any,
-    /// The one with this name.
+    /// The container with this name.
     Named(&'a str),
-    /// Each of them.
+    /// All containers.
     All,
 }
 
-/// The chosen containers, and what to say about the choice.
+/// The selected containers, and the notes to print about the selection.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Chosen {
     pub names: Vec<String>,
     pub notes: Vec<String>,
 }
 
-/// Chooses as kubectl does. Fails if there is no such container.
+/// Selects containers as kubectl does. Fails if a named container does not exist.
 pub fn choose(pod: &Pod, asked: Asked<'_>) -> Result<Chosen, String> {
     let spec = &pod.spec;
     let names = spec.init_containers.iter().chain(&spec.containers).map(|container| container.name.as_str());
@@ -53,7 +53,7 @@ pub fn choose(pod: &Pod, asked: Asked<'_>) -> Result<Chosen, String> {
     }
 }
 
-/// Lists the containers of a pod in the words of kubectl.
+/// Lists the containers of a pod in kubectl's format.
 fn all(pod: &Pod) -> String {
     let running = pod.spec.containers.iter().map(|container| container.name.clone());
     let first = pod.spec.init_containers.iter().map(|container| format!("{} (init)", container.name));

@@ -21,7 +21,7 @@ use containers::Asked;
 
 /// Default number of lines per container with a selector, as in kubectl.
 const TAIL_OF_MANY: i64 = 10;
-/// How long to wait before asking again for a log that is to be followed.
+/// The delay before retrying a request to follow a log.
 const RETRY: Duration = Duration::from_secs(1);
 
 /// A container's log, and the prefix of its lines.
@@ -31,17 +31,17 @@ struct Source {
     prefix: String,
 }
 
-/// How logs are read.
+/// The options for reading logs.
 #[derive(Clone)]
 struct How {
     request: LogsRequest,
-    /// Whether a log that cannot be read is no failure.
+    /// Whether to continue when a log cannot be read.
     ignores_errors: bool,
-    /// How long a log that is followed may take to begin.
+    /// How long to wait for a followed container to start.
     patience: Duration,
 }
 
-/// Shows logs one after the other, or all at once when following them.
+/// Shows the logs in sequence, or concurrently with `--follow`.
 pub async fn run(context: &Context, args: PodLogsArgs) -> Result<(), Failure> {
     let pods = pods::find(context, &args).await?;
     let has_prefix = args.prefix || args.all_pods || (args.follow && pods.len() > 1);
@@ -95,7 +95,7 @@ fn how(args: &PodLogsArgs) -> How {
     How { request, ignores_errors: args.ignore_errors, patience: args.pod_running_timeout }
 }
 
-/// Chooses the containers of a pod, and says how.
+/// Selects the containers of a pod, and prints any notes about the selection.
 fn containers_of(pod: &Pod, args: &PodLogsArgs, has_prefix: bool) -> Result<Vec<Source>, Failure> {
     let asked = match args.container.as_deref().or(args.second.as_deref()) {
         _ if args.all_containers => Asked::All,
@@ -129,7 +129,7 @@ async fn copy(context: &Context, source: Source, how: How) -> Result<(), Failure
             raw_line(&format!("error: {}", error.status.message));
             return Ok(());
         }
-        // As in kubectl, whoever follows a log has come before the container.
+        // As in kubectl, `--follow` waits for a container that has not started yet.
         if !request.follow || Instant::now() > later(begun, how.patience) {
             return Err(error.into());
         }

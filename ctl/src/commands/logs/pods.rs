@@ -1,4 +1,4 @@
-//! The pods whose logs are meant: by name, by label, or those of a workload or service.
+//! Finds the pods whose logs to show: by name, by label selector, or through a workload or Service.
 
 use std::cmp::Reverse;
 
@@ -62,7 +62,7 @@ pub async fn find(context: &Context, args: &PodLogsArgs) -> Result<Vec<Pod>, Fai
     Ok(found)
 }
 
-/// Says in the words of kubectl that an object does not exist.
+/// Converts a not-found error to kubectl's wording.
 fn missing(context: &Context, error: Error) -> Failure {
     match error {
         Error::Api(api) if api.is(squall_client::Reason::NotFound) => {
@@ -73,7 +73,7 @@ fn missing(context: &Context, error: Error) -> Failure {
     }
 }
 
-/// The same for a pod, with what else has its name.
+/// Like [`not_found`], for a pod. Suggests an object of another kind with the same name.
 async fn not_a_pod(context: &Context, error: Error, name: &str) -> Failure {
     let failure = missing(context, error);
     match meant::named(context, name).await {
@@ -82,8 +82,8 @@ async fn not_a_pod(context: &Context, error: Error, name: &str) -> Failure {
     }
 }
 
-/// The order in which kubectl prefers pods for their logs: bound, running, ready, ready for long, often restarted, old.
-/// Those that are about to end come after the others, since the newest pods are meant.
+/// Returns the sort key by which kubectl prefers pods for logs: scheduled, running, ready, ready the longest, restarted
+/// the most, oldest. Terminating pods sort last, because the user usually wants their replacements.
 fn preference(pod: &Pod) -> impl Ord + use<> {
     let phase = match pod.status.phase.as_str() {
         "Running" => 0,

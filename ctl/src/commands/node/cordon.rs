@@ -10,10 +10,10 @@ use crate::failure::Failure;
 use crate::modify::modify;
 use crate::output::Changes;
 
-/// Whether new pods may come to a node.
+/// Whether new pods can be scheduled on a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Scheduling {
-    /// The node is cordoned: none may.
+    /// The node is cordoned.
     Stopped,
     /// The node is not cordoned.
     Allowed,
@@ -34,7 +34,7 @@ pub async fn cordon(context: &Context, args: CordonArgs, scheduling: Scheduling)
     Failure::all(failures)
 }
 
-/// Sets whether new pods may come to a node.
+/// Sets whether new pods can be scheduled on a node.
 pub async fn set(
     context: &Context,
     node: &ResourceRef,

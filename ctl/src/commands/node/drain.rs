@@ -1,4 +1,4 @@
-//! `squall drain`: cordons nodes and evicts their pods, as disruption budgets allow.
+//! `squall drain`: cordons nodes and evicts their pods, respecting PodDisruptionBudgets.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -16,10 +16,10 @@ use crate::context::Context;
 use crate::failure::Failure;
 use crate::output::{line, line_error};
 
-/// kubectl: how long to wait before retrying an eviction that a budget forbids.
+/// kubectl's delay before retrying an eviction that a PodDisruptionBudget blocks.
 const RETRY: Duration = Duration::from_secs(5);
 
-/// Drains each node, also after one that cannot be drained.
+/// Drains each node, and continues after a node that cannot be drained.
 pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
     let nodes = nodes(context, &args.nodes, "drain").await?;
     for node in &nodes {
@@ -44,7 +44,7 @@ pub async fn drain(context: &Context, args: DrainArgs) -> Result<(), Failure> {
     }
     line_error("There are pending nodes to be drained:");
     pending.iter().for_each(|name| line_error(&format!(" {name}")));
-    // As in kubectl, the errors of the only node stand below each other, and nothing before them.
+    // As in kubectl, if only one node failed, print its errors one per line without a prefix.
     let lines = match errors.as_slice() {
         [one] => one.clone(),
         many => many.iter().map(|several| together(several)).collect(),
@@ -60,7 +60,7 @@ const fn suffix(dry_run: DryRun) -> &'static str {
     }
 }
 
-/// The text of an error, without the beginning that kubectl gives it at the end of a command.
+/// Returns the error message without the prefix that kubectl adds to a command's final error.
 fn said(error: Error) -> String {
     if let Error::Api(api) = &error {
         return api.status.message.clone();
@@ -77,7 +77,7 @@ async fn empty(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Resul
         chosen.pods.iter().for_each(|pod| begin(pod, args));
         return Ok(());
     }
-    // All at once: one after the other, their grace periods would add up.
+    // Evict concurrently, so that the grace periods do not add up.
     let taken = futures_util::future::join_all(chosen.pods.iter().map(|pod| take_away(context, pod, args))).await;
     let errors: Vec<String> = taken.into_iter().filter_map(Result::err).collect();
     if errors.is_empty() {
@@ -92,7 +92,7 @@ async fn empty(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Resul
     Err(errors)
 }
 
-/// Chooses the pods of a node that go.
+/// Selects the pods to remove from a node.
 async fn choose(context: &Context, node: &ResourceRef, args: &DrainArgs) -> Result<Chosen, Vec<String>> {
     let api: Api<Pod> = Api::new(context.client.clone(), "");
     let labels = args.pod_selector.as_deref().unwrap_or_default();
@@ -143,13 +143,13 @@ async fn take_away(context: &Context, pod: &Pod, args: &DrainArgs) -> Result<(),
         return Ok(());
     }
     let left = limit.saturating_sub(start.elapsed());
-    let gone = tokio::time::timeout(left, gone(context, &resource, pod, args)).await;
+    let gone = tokio::time::timeout(left, wait_for_pod(context, &resource, pod, args)).await;
     gone.unwrap_or(Err(late)).map_err(|error| {
         format!("error when waiting for pod {name:?} in namespace {namespace:?} to terminate: {error}")
     })
 }
 
-/// Asks for the end of a pod until no budget forbids it.
+/// Evicts or deletes a pod, retrying while a PodDisruptionBudget blocks the eviction.
 async fn ask(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
     let grace = (args.grace_period >= 0).then_some(args.grace_period);
     let options = WriteOptions { dry_run: args.nodes.dry_run == DryRun::Server, ..WriteOptions::default() };
@@ -176,8 +176,8 @@ async fn ask(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainA
     }
 }
 
-/// Waits until a pod is gone, or should have been gone for as long as the flags say.
-async fn gone(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
+/// Waits until a pod is gone, or until its deletion is overdue by `--skip-wait-for-delete-timeout`.
+async fn wait_for_pod(context: &Context, resource: &ResourceRef, pod: &Pod, args: &DrainArgs) -> Result<(), String> {
     let skip = args.skip_wait_for_delete_timeout;
     let gone = wait_gone(&context.client, resource, &pod.metadata.uid);
     let until = async {

@@ -1,4 +1,4 @@
-//! Which pods of a node a drain takes away: kubectl's filters, in its order and with its words.
+//! Decides which pods a drain removes. These are kubectl's filters, with the same order and messages.
 
 use std::collections::BTreeMap;
 
@@ -6,16 +6,16 @@ use jiff::Timestamp;
 use squall_api::core::v1::Pod;
 use squall_api::meta::controller_of;
 
-/// Marks a pod that a kubelet runs from a file of its own. The API cannot take it away.
+/// Marks the mirror of a static pod, which cannot be removed through the API.
 const MIRROR: &str = "kubernetes.io/config.mirror";
 
-/// The flags of a drain that decide about pods.
+/// The drain flags that decide which pods are removed.
 #[derive(Debug, Clone, Default)]
 pub struct Rules {
     pub force: bool,
     pub ignore_daemon_sets: bool,
     pub delete_empty_dirs: bool,
-    /// Pods that should have been gone for longer are left alone; 0 for none.
+    /// Skip pods whose deletion is overdue by more than this many seconds. 0 skips none.
     pub skip_deleted_seconds: i64,
     pub now: Timestamp,
     /// The pods whose DaemonSet cannot be read, by their uid.
@@ -29,7 +29,7 @@ pub struct Orphan {
     pub text: String,
 }
 
-/// The decision of a filter about a pod. That of the last filter counts.
+/// A filter's decision about a pod. The decision of the last filter that runs is final.
 enum Fate {
     Taken,
     TakenDespite(String),
@@ -38,19 +38,19 @@ enum Fate {
     Refused(String),
 }
 
-/// The pods that are taken away, and a warning about some, if any.
+/// The pods to remove, and an optional warning about them.
 #[derive(Debug, Default)]
 pub struct Chosen {
     pub pods: Vec<Pod>,
     pub warning: Option<String>,
 }
 
-/// Chooses among the pods of a node. Fails if there are some that only a flag lets go, with a text for each flag.
+/// Selects the pods to remove. Fails if some pods require a flag that is not set, with one message for each flag.
 pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Chosen, Vec<String>> {
     let (mut warnings, mut problems) = (Remarks::default(), Remarks::default());
     let mut chosen = Vec::new();
     for pod in pods {
-        match fate(&pod, rules) {
+        match decide(&pod, rules) {
             Fate::Taken => chosen.push(pod),
             Fate::TakenDespite(text) => {
                 warnings.add(text, &pod);
@@ -68,7 +68,7 @@ pub fn choose(pods: Vec<Pod>, rules: &Rules) -> Result<Chosen, Vec<String>> {
     Ok(Chosen { pods: chosen, warning: (!warnings.is_empty()).then(|| warnings.join("; ")) })
 }
 
-/// Joins errors as Go does.
+/// Joins errors like Go's aggregate errors.
 pub fn together(errors: &[String]) -> String {
     match errors {
         [one] => one.clone(),
@@ -76,7 +76,7 @@ pub fn together(errors: &[String]) -> String {
     }
 }
 
-/// Texts, each with the pods that it is about.
+/// Messages, each with the pods that it applies to.
 #[derive(Default)]
 struct Remarks(Vec<(String, Vec<String>)>);
 
@@ -94,7 +94,7 @@ impl Remarks {
     }
 }
 
-fn fate(pod: &Pod, rules: &Rules) -> Fate {
+fn decide(pod: &Pod, rules: &Rules) -> Fate {
     let mut fate = Fate::Taken;
     for filter in [deleted, of_daemon_set, mirror, local_storage, unreplicated] {
         fate = filter(pod, rules);
@@ -111,12 +111,12 @@ fn deleted(pod: &Pod, rules: &Rules) -> Fate {
     if is_stuck { Fate::Left } else { Fate::Taken }
 }
 
-/// Whether a pod has ended, and may go whatever it was.
+/// Returns whether a pod has finished. A finished pod can always be removed.
 fn is_over(pod: &Pod) -> bool {
     matches!(pod.status.phase.as_str(), "Succeeded" | "Failed")
 }
 
-/// Whether a DaemonSet controls a pod. It would replace the pod on the same node at once.
+/// Returns whether a DaemonSet controls a pod. The DaemonSet would immediately recreate the pod on the same node.
 pub fn has_daemon_set(pod: &Pod) -> bool {
     let is_one = |kind: &str, group: &str| kind == "DaemonSet" && group.starts_with("apps/");
     !is_over(pod) && controller_of(&pod.metadata).is_some_and(|owner| is_one(&owner.kind, &owner.api_version))

@@ -16,7 +16,7 @@ const EFFECTS: [&str; 3] = ["NoSchedule", "PreferNoSchedule", "NoExecute"];
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Wish {
     Set(Taint),
-    /// A key and an effect; every effect if it is empty.
+    /// A key and an effect. An empty effect matches every effect.
     Remove(String, String),
 }
 
@@ -51,7 +51,7 @@ pub async fn taint(context: &Context, args: TaintArgs) -> Result<(), Failure> {
     Failure::all(failures)
 }
 
-/// `key=value:effect`, `key:effect`, `key-`, `key:effect-`.
+/// Parses `key=value:effect`, `key:effect`, `key-` or `key:effect-`.
 fn wish(word: &str) -> Result<Wish, Failure> {
     let invalid = || {
         Failure::error(format!("invalid taint spec: {word}: use KEY=VALUE:EFFECT, or KEY[:EFFECT]- to remove a taint"))
@@ -77,7 +77,7 @@ fn wish(word: &str) -> Result<Wish, Failure> {
     Ok(Wish::Set(Taint { key: key.to_owned(), value: value.to_owned(), effect: effect(of)?, ..Taint::default() }))
 }
 
-/// Changes the taints. Returns a word for the change: `tainted`, `untainted` or `modified`.
+/// Applies the updates to `taints`. Returns the outcome to print: `tainted`, `untainted` or `modified`.
 fn apply(taints: &mut Vec<Taint>, wishes: &[Wish], existing: Existing, node: &str) -> Result<&'static str, Failure> {
     let (mut set, mut removed, mut modified) = (false, false, false);
     for wish in wishes {

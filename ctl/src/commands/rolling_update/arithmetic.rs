@@ -1,6 +1,6 @@
-//! Computes the next number of replicas of each controller. Pure.
+//! Computes the next replica count of each controller.
 
-/// One extra pod and none missing: the command's fixed limits.
+/// The command's fixed limits: one extra pod, and no unavailable pods.
 const MAX_SURGE: i32 = 1;
 const MAX_UNAVAILABLE: i32 = 0;
 
@@ -9,9 +9,9 @@ const MAX_UNAVAILABLE: i32 = 0;
 pub struct Bounds {
     /// The number of pods at the end.
     pub desired: i32,
-    /// The update itself never leaves fewer pods available.
+    /// The update never reduces the number of available pods below this.
     pub min_available: i32,
-    /// Maximum number of pods of both controllers.
+    /// The maximum number of pods across both controllers.
     pub max_total: i32,
 }
 
@@ -25,14 +25,14 @@ pub struct Sizes {
 }
 
 impl Bounds {
-    /// The bounds of an update to this many pods.
+    /// Returns the bounds for an update to `desired` pods.
     pub fn of(desired: i32) -> Self {
-        // If none has to stay available, all old pods may go at once.
+        // If no pod has to stay available, all old pods can be removed at once.
         let min_available = (desired - MAX_UNAVAILABLE).max(0);
         Self { desired, min_available, max_total: desired.saturating_add(MAX_SURGE) }
     }
 
-    /// The next size of the new controller; `None` if it stays.
+    /// Returns the next size of the new controller, or `None` if it does not change.
     pub fn scale_up(self, sizes: Sizes) -> Option<i32> {
         let room = match sizes.old {
             0 => self.desired - sizes.new,
@@ -41,7 +41,8 @@ impl Bounds {
         (sizes.new != self.desired && room > 0).then(|| (sizes.new + room).min(self.desired))
     }
 
-    /// The next size of the old controller, given the number of available new pods; `None` if it stays.
+    /// Returns the next size of the old controller given the number of available new pods, or `None` if it does not
+    /// change.
     pub fn scale_down(self, sizes: Sizes, new_available: i32) -> Option<i32> {
         let unavailable = sizes.new - new_available;
         let surplus =
@@ -63,7 +64,7 @@ impl Bounds {
 mod tests {
     use super::*;
 
-    /// The sizes after each step, with every pod available at once.
+    /// Returns the sizes after each step, assuming that pods become available immediately.
     fn path(desired: i32, mut sizes: Sizes) -> Vec<(i32, i32)> {
         let bounds = Bounds::of(desired);
         let mut path = Vec::new();

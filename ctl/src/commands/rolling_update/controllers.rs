@@ -16,7 +16,7 @@ const ATTEMPTS: u32 = 4;
 const FIRST_WAIT: Duration = Duration::from_millis(10);
 const GROWTH: u32 = 5;
 
-/// The controllers of a namespace.
+/// A client for the ReplicationControllers of one namespace.
 pub struct Controllers {
     client: Client,
     namespace: String,
@@ -25,7 +25,7 @@ pub struct Controllers {
 }
 
 impl Controllers {
-    /// The controllers of the command's namespace.
+    /// Creates a client for the command's namespace.
     pub fn new(context: &Context) -> Self {
         let (client, namespace) = (context.client.clone(), context.namespace.clone());
         Self {
@@ -48,7 +48,7 @@ impl Controllers {
         self.api.get(name).await
     }
 
-    /// The controller, if there is one of this name.
+    /// Returns the controller, or `None` if it does not exist.
     pub async fn find(&self, name: &str) -> Result<Option<ReplicationController>, Error> {
         match self.api.get(name).await {
             Ok(controller) => Ok(Some(controller)),
@@ -65,14 +65,14 @@ impl Controllers {
         self.api.create(controller).await
     }
 
-    /// Deletes a controller. Its pods stay, as is kubectl's default for controllers.
+    /// Deletes a controller and orphans its pods, which is kubectl's default for controllers.
     pub async fn delete(&self, name: &str) -> Result<(), Error> {
         let how = DeleteRequest { propagation_policy: "Orphan".to_owned(), ..DeleteRequest::default() };
         self.client.delete(&self.resource(name), how).await.map(drop)
     }
 
-    /// Changes a controller and writes it. After a conflict, makes the change to the current controller instead; other
-    /// changes in memory are lost, as in kubectl.
+    /// Applies `change` to a controller and writes it. After a conflict, applies `change` to the latest version
+    /// instead. Other in-memory changes are then lost, as in kubectl.
     pub async fn change(
         &self,
         controller: ReplicationController,
@@ -135,7 +135,7 @@ async fn retried<T: Clone>(
     update(object).await
 }
 
-/// Clears the fields that the server sets, to create another object from this one.
+/// Clears the fields that the server sets, so that a new object can be created from this one.
 pub fn without_server_fields(meta: &mut ObjectMeta) {
     meta.resource_version.clear();
     meta.uid.clear();

@@ -1,4 +1,4 @@
-//! After the last pod has moved: deletes the old controller, and may give its name to the new one.
+//! The end of an update: deletes the old controller, and optionally gives its name to the new controller.
 
 use std::time::Duration;
 
@@ -16,7 +16,7 @@ use crate::output::line;
 const RENAME_POLL: Duration = Duration::from_secs(5);
 const RENAME_PATIENCE: Duration = Duration::from_secs(60);
 
-/// The fate of the old controller.
+/// What to do with the old controller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cleanup {
     /// Delete it.
@@ -81,7 +81,8 @@ async fn wait_for_size(
     }
 }
 
-/// Renames a controller. Kubernetes cannot do that: deletes it without its pods, and creates one that adopts them.
+/// Renames a controller. Kubernetes has no rename, so this deletes the controller without its pods and creates another
+/// that adopts them.
 async fn rename(
     controllers: &Controllers,
     controller: ReplicationController,

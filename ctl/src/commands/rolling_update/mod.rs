@@ -1,10 +1,12 @@
-//! `squall rolling-update`: updates a replication controller step by step, driven by the client, as kubectl did up to
-//! version 1.17.
+//! `squall rolling-update`: updates a ReplicationController step by step from the client, as kubectl did up to version
+//! 1.17.
 //!
-//! The servers know nothing of it. If this command dies, the update stays half done: two controllers, mixed versions,
-//! labels that nobody asked for. It is kept to demonstrate this; a Deployment does the same work in the cluster.
+//! The servers do not know about the update. If this command dies, the update stays half done, leaving two controllers,
+//! mixed versions and extra labels. The command exists to demonstrate this problem; a Deployment does the same work
+//! inside the cluster.
 //!
-//! `prologue` tells the old pods from the new ones, `update` moves replicas over as `arithmetic` says, `finish` cleans up.
+//! `prologue` labels the old pods to distinguish them from the new ones, `update` moves replicas as computed by
+//! `arithmetic`, and `finish` cleans up.
 
 mod arithmetic;
 mod controllers;
@@ -26,13 +28,13 @@ use finish::Cleanup;
 use steps::Steps;
 use update::Update;
 
-/// The annotation of the old controller with the name of the new one.
+/// The annotation on the old controller that names the new controller.
 const NEXT: &str = "kubectl.kubernetes.io/next-controller-id";
-/// The annotation of the old controller with its original size.
+/// The annotation on the old controller that stores its original size.
 const ORIGINAL: &str = "kubectl.kubernetes.io/original-replicas";
-/// The annotation of the new controller with its final size.
+/// The annotation on the new controller that stores its final size.
 const DESIRED: &str = "kubectl.kubernetes.io/desired-replicas";
-/// The annotation of the new controller with the name and uid of the one that it replaces.
+/// The annotation on the new controller that stores the name and UID of the controller that it replaces.
 const SOURCE: &str = "kubectl.kubernetes.io/update-source-id";
 
 /// Checks the command line, without a cluster.
@@ -61,7 +63,7 @@ pub fn check(args: &RollingUpdateArgs) -> Result<(), Failure> {
     }
     match problems.as_slice() {
         [] => Ok(()),
-        // kubectl: a single error starts with `error:`, several do not.
+        // In kubectl, a single error has the prefix `error:`, but multiple errors do not.
         [one] => Err(Failure::plain(format!("error: {}", help(one))).with_code(MISUSED)),
         many => {
             let many: Vec<String> = many.iter().map(|problem| help(problem)).collect();
@@ -114,7 +116,8 @@ pub async fn run(context: &Context, args: RollingUpdateArgs) -> Result<(), Failu
     }
 }
 
-/// Checks that the selectors differ in a label that both have, or each controller would take the other's pods.
+/// Checks that the selectors have different values for a shared key. Otherwise each controller would adopt the other's
+/// pods.
 fn check_pair(
     args: &RollingUpdateArgs,
     old: &ReplicationController,
@@ -149,7 +152,7 @@ fn dry_run(old: &ReplicationController, new: &ReplicationController, format: &Fo
     Ok(())
 }
 
-/// Shows the controller that is left, or says its new name.
+/// Prints the remaining controller, or a line with its name.
 async fn report(controllers: &Controllers, name: &str, to: &str, format: &Format) -> Result<(), Failure> {
     // After a rollback, this controller has just been deleted.
     let controller = match controllers.get(name).await {

@@ -1,4 +1,4 @@
-//! Before the first pod moves: prepares the new controller, and labels the old pods to tell them from the new ones.
+//! The start of an update: prepares the new controller, and labels the old pods to distinguish them from the new ones.
 
 use squall_api::Kind;
 use squall_api::core::v1::{Container, Pod, ReplicationController};
@@ -19,8 +19,8 @@ pub struct Prepared {
     pub new: ReplicationController,
 }
 
-/// Finds or builds the new controller. With an image, also labels the old one and its pods: even with `--dry-run`, as
-/// kubectl did.
+/// Finds or builds the new controller. With `--image`, also labels the old controller and its pods. As in kubectl, this
+/// happens even with `--dry-run`.
 pub async fn prepare(
     controllers: &Controllers,
     context: &Context,
@@ -108,7 +108,7 @@ fn choose<'a>(containers: &'a mut [Container], name: &str) -> Result<&'a mut Con
     }
 }
 
-/// Reads the new controller from a file. Without a size, it gets the old one's.
+/// Reads the new controller from a file. If it has no replica count, it inherits the old controller's.
 async fn from_file(
     context: &Context,
     args: &RollingUpdateArgs,
@@ -145,8 +145,9 @@ async fn from_file(
     Ok(new)
 }
 
-/// Records the new controller's name on the old one, and adds a label that the new pods will not have: first to the old
-/// template, then to the existing pods, then to the old selector. Pods are never without a controller.
+/// Records the new controller's name on the old controller, and adds a label that the new pods will not have. The label
+/// goes on the old template first, then on the existing pods, then on the old selector, so that no pod is ever
+/// orphaned.
 async fn point_to_next(
     controllers: &Controllers,
     old: ReplicationController,
@@ -164,7 +165,7 @@ async fn point_to_next(
         return Ok(old);
     }
     let mut old = old;
-    // Only in memory: a conflict loses it.
+    // This change is only in memory, so it is lost on a conflict.
     note(&mut old);
     let old = controllers
         .change(old, |controller| {
@@ -177,7 +178,7 @@ async fn point_to_next(
     for pod in controllers.pods_of(&old).await? {
         let label = |pod: &mut Pod| drop(pod.metadata.labels.insert(key.to_owned(), value.to_owned()));
         match controllers.change_pod(pod, label).await {
-            // A pod of a controller that was deleted a moment ago has the same labels, and goes meanwhile.
+            // The pod may belong to a controller that was just deleted, and be gone by now.
             Err(error) if error.is_not_found() => {}
             labelled => labelled.map(|_| steps.passed("pod"))?,
         }
@@ -186,8 +187,8 @@ async fn point_to_next(
         .change(old, |controller| drop(controller.spec.selector.insert(key.to_owned(), value.to_owned())))
         .await?;
     steps.passed("selector");
-    // Delete pods that the controller made meanwhile from its old template. (There are none, since the list has only
-    // pods with the label. kubectl checks nevertheless.)
+    // Delete any pods that the controller created from its old template in the meantime. There are none, because the
+    // list contains only labeled pods, but kubectl does the same check.
     for pod in controllers.pods_of(&old).await? {
         if pod.metadata.labels.get(key).is_none_or(|label| label != value) {
             controllers.delete_pod(&pod.metadata.name).await?;

@@ -8,13 +8,13 @@ use crate::output::line_error;
 
 /// Counts how often each step was taken.
 pub struct Steps {
-    /// Name and number of the step, from `scale-up:2`; without a number, the first.
+    /// The step to stop after and its occurrence, parsed from a value like `scale-up:2`. The occurrence defaults to 1.
     stop_after: Option<(String, usize)>,
     taken: HashMap<String, usize>,
 }
 
 impl Steps {
-    /// Stops after this step, if one is named.
+    /// Creates a counter that stops the process after the step `stop_after`, if set.
     pub fn new(stop_after: Option<&str>) -> Self {
         let stop_after = stop_after.map(|text| {
             let (name, number) = text.split_once(':').unwrap_or((text, "1"));
@@ -23,8 +23,8 @@ impl Steps {
         Self { stop_after, taken: HashMap::new() }
     }
 
-    /// Counts a step. If it is the one to stop after, this process stops itself (SIGSTOP): a test may then inject a
-    /// fault, kill it, or let it continue (SIGCONT).
+    /// Records a completed step. If it is the step to stop after, this process sends itself SIGSTOP. A test can then
+    /// inject a fault, kill the process, or resume it with SIGCONT.
     pub fn passed(&mut self, name: &str) {
         let count = self.taken.entry(name.to_owned()).or_default();
         *count += 1;

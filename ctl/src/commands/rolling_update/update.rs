@@ -85,7 +85,7 @@ impl Update<'_> {
         finish::clean_up(self.controllers, old_name, new_name, self.cleanup, self.poll_interval, steps).await
     }
 
-    /// Returns the new controller as it is stored: an existing one, or one just created without pods.
+    /// Returns the stored new controller: the existing one, or one that is created now with zero replicas.
     async fn target(
         &self,
         new: ReplicationController,
@@ -143,7 +143,8 @@ impl Update<'_> {
         Ok(noted)
     }
 
-    /// Sets a size and waits until it is reached, or until somebody else sets another one. Returns the size set then.
+    /// Scales a controller and waits until it reaches that size, or until another client changes the size. Returns the
+    /// current desired size.
     async fn scale(&self, name: &str, replicas: i32, step: &str, steps: &mut Steps) -> Result<i32, Failure> {
         let deadline = Instant::now() + TIMEOUT;
         let late = || Failure::error(format!("timed out waiting for {name:?} to be synced"));
@@ -170,7 +171,7 @@ impl Update<'_> {
         Ok(size(&self.controllers.get(name).await?))
     }
 
-    /// The number of new pods that are ready. kubectl also counts the old ones, and ignores that number.
+    /// Returns the number of ready new pods. Like kubectl, it also lists the old pods and ignores the result.
     async fn available(&self, old: &ReplicationController, new: &ReplicationController) -> Result<i32, Failure> {
         self.controllers.pods_of(old).await?;
         let pods = self.controllers.pods_of(new).await?;

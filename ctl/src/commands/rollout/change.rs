@@ -13,7 +13,7 @@ use crate::failure::Failure;
 use crate::modify::{has_revisions, modify};
 use crate::output::Changes;
 
-/// The annotation with the time of the last restart, which changes the template.
+/// The template annotation that holds the time of the last restart. Changing it triggers a rollout.
 const RESTARTED_AT: &str = "kubectl.kubernetes.io/restartedAt";
 
 /// A change to a rollout.
@@ -42,7 +42,7 @@ impl RolloutChange {
     }
 }
 
-/// Changes each Deployment.
+/// Applies the change to each selected workload.
 pub async fn run(context: &Context, change: RolloutChange, args: RolloutChangeArgs) -> Result<(), Failure> {
     warn_of_record(Cause::of(args.change.record));
     let changes = Changes::of(&args.change)?;

@@ -14,7 +14,7 @@ use crate::failure::Failure;
 use crate::modify::has_revisions;
 use crate::output::{Format, Shown, escaped, indented, line, named, print_objects, rows_as_text, text};
 
-/// kubectl's tables of revisions are narrower than its others.
+/// The column gap. kubectl's revision tables are narrower than its other tables.
 const GAP: usize = 2;
 
 /// Shows the revisions of each workload.
@@ -112,11 +112,11 @@ fn diff(revisions: &[Revision], range: &str) -> Result<(), Failure> {
 #[derive(Debug, PartialEq, Eq)]
 struct Entry {
     revision: i64,
-    /// The kind and the name of the object that stores it: `replicaSet`.
+    /// The kind (like `replicaSet`) and name of the object that stores the revision.
     stored: (&'static str, String),
     images: Vec<String>,
     cause: Option<String>,
-    /// The change that made the template, if it was recorded.
+    /// The change that created the template, if it was recorded.
     change: Option<Note>,
 }
 
@@ -144,8 +144,8 @@ impl Entry {
     }
 }
 
-/// The revisions in order. A cause that a revision only inherited from the one before it, since the user gave no new
-/// one, is replaced by its own command; kubectl shows the inherited cause.
+/// Returns the revisions in order. If a revision only inherited its change cause from an earlier revision, the cause is
+/// replaced by the revision's own command. kubectl shows the inherited cause instead.
 fn entries(revisions: &[Revision]) -> Vec<Entry> {
     let mut entries: Vec<Entry> = Vec::new();
     let mut changes: Vec<String> = Vec::new();
@@ -157,7 +157,7 @@ fn entries(revisions: &[Revision]) -> Vec<Entry> {
         changes.extend(noted.clone());
         let change = noted.as_deref().and_then(read_change);
         let cause = match (&change, inherited) {
-            // Unless the same command was recorded again.
+            // Keep the cause if the same command was recorded again.
             (Some(change), true) if cause.as_ref() != Some(&change.command) => Some(change.command.clone()),
             _ => cause,
         };
@@ -168,7 +168,7 @@ fn entries(revisions: &[Revision]) -> Vec<Entry> {
     entries
 }
 
-/// `2026-11-25T16:00:00Z anna: ctl set image ...`.
+/// Parses `2026-11-25T16:00:00Z anna: ctl set image ...`.
 fn read_change(text: &str) -> Option<Note> {
     let (head, command) = text.split_once(": ")?;
     let (time, author) = head.split_once(' ')?;

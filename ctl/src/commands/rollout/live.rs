@@ -16,7 +16,7 @@ pub struct View {
     live: Live,
     begun: Instant,
     deployment: Deployment,
-    /// By revision.
+    /// The Deployment's ReplicaSets, by revision.
     sets: BTreeMap<i64, ReplicaSet>,
     said: String,
 }
@@ -69,7 +69,7 @@ impl View {
     }
 }
 
-/// `#2  ████▒▒░░  3 of 3, 2 available  luksa/kubia:v2`.
+/// Formats a line like `#2  ████▒▒░░  3 of 3, 2 available  luksa/kubia:v2`.
 fn bar(number: i64, set: &ReplicaSet, desired: i32) -> String {
     let status = &set.status;
     let width = i64::from(WIDTH).min(i64::from(desired) * 5);

@@ -29,7 +29,7 @@ pub async fn run(context: &Context, command: RolloutCommand) -> Result<(), Failu
     }
 }
 
-/// Finds the selected objects of these kinds. Fails with `refusal` for each of another kind.
+/// Returns the selected objects. Fails with the `unsupported` error for each object whose kind is not supported.
 async fn chosen(
     context: &Context,
     targets: &RolloutTargets,
@@ -41,12 +41,12 @@ async fn chosen(
         what: &targets.what,
         files: Some(&targets.files),
         selector: targets.selector.as_deref(),
-        // kubectl: `rollout history deployment` means all Deployments.
+        // As in kubectl, `rollout history deployment` selects all Deployments.
         all: true,
         ..Wanted::default()
     };
-    let chosen = selection::choose(context, wanted, &mut failures).await?;
-    let resources: Vec<ResourceRef> = chosen.into_iter().map(|chosen| chosen.resource).collect();
+    let selected = selection::choose(context, wanted, &mut failures).await?;
+    let resources: Vec<ResourceRef> = selected.into_iter().map(|selected| selected.resource).collect();
     failures.extend(resources.iter().filter(|resource| !is_wanted(resource.kind)).map(refusal));
     Failure::all(failures)?;
     Ok(resources)

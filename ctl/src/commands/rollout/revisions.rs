@@ -15,31 +15,31 @@ use crate::failure::Failure;
 use crate::output::named;
 use crate::selection;
 
-/// A workload that keeps revisions.
+/// A workload that keeps a revision history.
 pub struct Workload {
     /// The workload.
     pub object: Object,
-    /// Its present template.
+    /// The current pod template.
     pub template: PodTemplateSpec,
-    /// Its revisions, by their numbers.
+    /// The revisions, sorted by number.
     pub revisions: Vec<Revision>,
 }
 
 /// A revision of a template.
 #[derive(Debug, Clone)]
 pub struct Revision {
-    /// Its number.
+    /// The revision number.
     pub number: i64,
     /// The metadata of the ReplicaSet or the ControllerRevision.
     pub metadata: ObjectMeta,
     /// The template as it is stored, with the labels of a ReplicaSet.
     pub template: PodTemplateSpec,
-    /// The object that kubectl shows for it: the ReplicaSet, or the workload as it was.
+    /// The object that kubectl shows for the revision: the ReplicaSet, or the workload with that revision's template.
     pub whole: Object,
 }
 
 impl Revision {
-    /// The kind of object that stores it, as a field of JSON.
+    /// Returns the kind of the object that stores the revision, as a JSON field name.
     pub fn stored_in(&self) -> &'static str {
         if matches!(self.whole, Object::ReplicaSet(_)) { "replicaSet" } else { "controllerRevision" }
     }
@@ -82,7 +82,7 @@ async fn of_kept(context: &Context, workload: &KeptObject) -> Result<Vec<Revisio
         if meta::controller_of(object.meta()).is_none_or(|owner| owner.uid != workload.metadata.uid) {
             continue;
         }
-        let revision = ControllerRevision::try_from(object).map_err(|_| Failure::error("another kind was returned"))?;
+        let revision = ControllerRevision::try_from(object).map_err(|_| Failure::error("the server returned an unexpected kind"))?;
         let unreadable = || Failure::error(format!("unable to parse history {}", revision.metadata.name));
         let template = template_of(&revision).ok_or_else(unreadable)?;
         let mut earlier = workload.clone();

@@ -28,7 +28,7 @@ pub enum Progress {
 }
 
 impl Progress {
-    /// The state in one word, and the message.
+    /// Returns the state name and the message.
     pub fn told(&self) -> (&'static str, &str) {
         match self {
             Self::Going(text) => ("progressing", text),
@@ -38,17 +38,17 @@ impl Progress {
     }
 }
 
-/// The form of a change that is printed.
+/// The output format for progress updates.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Form {
-    /// kubectl's words.
+    /// kubectl's messages.
     Text,
-    /// An object with the counts.
+    /// A JSON object with the replica counts.
     Json,
 }
 
 impl Form {
-    /// Reads the flag `--output`.
+    /// Parses `--output`.
     fn parse(output: Option<&str>) -> Result<Self, Failure> {
         match output {
             None | Some("") => Ok(Self::Text),
@@ -69,7 +69,8 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
         let follow = async {
             match resource.kind {
                 Kind::Deployment => follow(context, &resource, &args, form).await,
-                // As in Kubernetes, these have no deadline: only a time limit ends them early.
+                // As in Kubernetes, StatefulSets and DaemonSets have no progress deadline, so only `--timeout` ends the
+                // wait early.
                 _ => workload::follow(context, &resource, args.watch, form).await.map(|()| None),
             }
         };
@@ -90,14 +91,14 @@ pub async fn run(context: &Context, args: RolloutStatusArgs) -> Result<(), Failu
     Ok(())
 }
 
-/// Says where to learn why a rollout has ended badly.
+/// Returns a hint to run `why` after a failed rollout.
 fn hint(resource: &ResourceRef) -> String {
     let (name, kind) = (own_name(), resource.kind.info().singular);
     let namespace = if resource.namespace == "default" { String::new() } else { format!(" -n {}", resource.namespace) };
     format!("\"{name} why {kind} {}{namespace}\" shows what it is waiting for", resource.name)
 }
 
-/// Follows a rollout to its end. Returns why it has failed, if it has.
+/// Follows a rollout until it ends. Returns the failure if the rollout failed.
 async fn follow(
     context: &Context,
     resource: &ResourceRef,
@@ -115,7 +116,7 @@ async fn follow(
         |kind, fields: String| Selection { kind, namespace: resource.namespace.clone(), labels: String::new(), fields };
     let fields = format!("metadata.name={}", resource.name);
     let mut watch = Watch::new(context.client.clone(), selection(Kind::Deployment, fields));
-    // Draw the live view only for people.
+    // Draw the live view only for text output on a terminal.
     let live = std::io::stdout().is_terminal() && form == Form::Text;
     let mut sets = live.then(|| Watch::new(context.client.clone(), selection(Kind::ReplicaSet, String::new())));
     let mut view = View::new(&first);
@@ -135,7 +136,7 @@ async fn follow(
         match event {
             Event::Applied(object, _) => {
                 let deployment =
-                    Deployment::try_from(*object).map_err(|_| Failure::error("the watch returned another kind"))?;
+                    Deployment::try_from(*object).map_err(|_| Failure::error("the watch returned an unexpected kind"))?;
                 view.take(&deployment);
                 there = true;
                 let end = match live {
@@ -149,7 +150,7 @@ async fn follow(
                     End::Not => {}
                 }
             }
-            // It may have been deleted while the watch was interrupted: then the new list does not contain it.
+            // If the Deployment was deleted while the watch was interrupted, the new list does not contain it.
             Event::Complete(_) if there => {}
             Event::Deleted(..) | Event::Complete(_) => return Err(Failure::error("object has been deleted")),
             Event::Begin => there = false,
@@ -165,14 +166,14 @@ async fn next(watch: &mut Option<Watch>) -> Result<Event, squall_client::Error> 
     }
 }
 
-/// Whether a rollout has ended, and how.
+/// The state of a rollout after an update.
 enum End {
     Not,
     Done,
     Failed(Failure),
 }
 
-/// Draws a change.
+/// Draws an update in the live view.
 fn shown(deployment: &Deployment, wanted: i64, view: &mut View) -> Result<End, Failure> {
     check_revision(deployment, wanted)?;
     let progress = progress(deployment);
@@ -193,14 +194,14 @@ fn shown(deployment: &Deployment, wanted: i64, view: &mut View) -> Result<End, F
     }
 }
 
-/// Prints a change.
+/// Prints an update as a line.
 fn report(deployment: &Deployment, wanted: i64, form: Form) -> Result<End, Failure> {
     check_revision(deployment, wanted)?;
     let progress = progress(deployment);
     match (form, &progress) {
         (Form::Json, _) => line(&event(deployment, &progress)),
         (Form::Text, Progress::Going(text) | Progress::Done(text)) => line(text),
-        // The failure itself is the last line.
+        // The caller prints the failure as the last line.
         (Form::Text, Progress::Failed(_)) => {}
     }
     Ok(match progress {
@@ -234,7 +235,7 @@ fn revision_of(deployment: &Deployment) -> i64 {
     deployment.metadata.annotations.get(REVISION).and_then(|text| text.parse().ok()).unwrap_or(0)
 }
 
-/// Fails if another revision than the requested one is rolled out.
+/// Fails if the running revision is not the requested one.
 fn check_revision(deployment: &Deployment, wanted: i64) -> Result<(), Failure> {
     let running = revision_of(deployment);
     if wanted > 0 && wanted != running {
@@ -244,7 +245,7 @@ fn check_revision(deployment: &Deployment, wanted: i64) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Kubernetes: `DeploymentStatusViewer`.
+/// Computes the progress like Kubernetes' `DeploymentStatusViewer`.
 fn progress(deployment: &Deployment) -> Progress {
     let (name, status) = (&deployment.metadata.name, &deployment.status);
     let desired = deployment.spec.replicas.unwrap_or(1);
@@ -275,7 +276,7 @@ fn progress(deployment: &Deployment) -> Progress {
     Progress::Done(format!("deployment {name:?} successfully rolled out"))
 }
 
-/// The revision of a ReplicaSet, if the Deployment owns it.
+/// Returns the revision of a ReplicaSet, if the Deployment owns it.
 pub(super) fn number_of(set: &ReplicaSet, deployment: &Deployment) -> Option<i64> {
     revision::is_owned(set, deployment).then(|| revision::revision(set))
 }

@@ -35,7 +35,7 @@ pub async fn run(context: &Context, args: RolloutUndoArgs) -> Result<(), Failure
     Failure::all(failures)
 }
 
-/// Undoes one rollout. Revision 0 is the one before the newest.
+/// Rolls back one workload. Revision 0 means the previous revision.
 pub async fn undo(context: &Context, resource: &ResourceRef, to_revision: i64, dry_run: DryRun) -> Result<(), Failure> {
     let changes = Changes::new(None, dry_run)?;
     let workload = Workload::read(context, resource).await?;
@@ -64,7 +64,7 @@ pub async fn undo(context: &Context, resource: &ResourceRef, to_revision: i64, d
     Ok(())
 }
 
-/// The differences between two templates, as `diff -u` shows them.
+/// Returns the differences between two templates in `diff -u` format.
 pub fn differences(
     before: &PodTemplateSpec,
     after: &PodTemplateSpec,
@@ -77,7 +77,7 @@ pub fn differences(
     Ok(unified(&yaml(before)?, &yaml(after)?, before_name, after_name))
 }
 
-/// Returns the patch. As in Kubernetes, the annotations of a Deployment come back too: its ReplicaSets have them.
+/// Returns the rollback patch. As in Kubernetes, a Deployment's annotations are also restored from its ReplicaSet.
 fn way_back(workload: &Object, revision: &Revision, template: &PodTemplateSpec) -> Result<Value, Failure> {
     let template = serde_json::to_value(template).map_err(Failure::error)?;
     let template = json!({"op": "replace", "path": "/spec/template", "value": template});
@@ -90,7 +90,8 @@ fn way_back(workload: &Object, revision: &Revision, template: &PodTemplateSpec) 
     })
 }
 
-/// The annotations of a revision, except those that belong to the Deployment itself.
+/// Returns the annotations after a rollback: the revision's annotations, plus those that belong to the Deployment
+/// itself.
 fn annotations(deployment: &Deployment, revision: &Revision) -> BTreeMap<String, String> {
     let is_own = |key: &str| OWN_ANNOTATIONS.contains(&key);
     let own = deployment.metadata.annotations.iter().filter(|(key, _)| is_own(key));
@@ -101,7 +102,7 @@ fn annotations(deployment: &Deployment, revision: &Revision) -> BTreeMap<String,
     annotations
 }
 
-/// kubectl: warns that the last applied manifest will differ from the object.
+/// Warns, as kubectl does, that the last applied manifest will differ from the object.
 fn warn_of_applied(workload: &Object) {
     if workload.meta().annotations.contains_key(LAST_APPLIED) {
         line_error(&format!(
@@ -114,7 +115,7 @@ fn warn_of_applied(workload: &Object) {
     }
 }
 
-/// The revision with a number; 0 means the one before the newest.
+/// Returns the revision with this number. 0 means the previous revision.
 fn choose(workload: &Workload, to_revision: i64) -> Result<&Revision, Failure> {
     let revisions = &workload.revisions;
     let found = match to_revision {

@@ -1,4 +1,4 @@
-//! Rollouts of StatefulSets and DaemonSets: their progress, and restarts.
+//! Rollout progress and restarts for StatefulSets and DaemonSets.
 
 use jiff::Timestamp;
 use serde_json::{Value, json};
@@ -12,7 +12,7 @@ use crate::failure::Failure;
 use crate::output::{is_broken, line};
 use crate::selection;
 
-/// Prints each step of a rollout until it ends, or only the present one.
+/// Prints the progress of a rollout until it ends, or only once if `watch` is false.
 pub async fn follow(context: &Context, resource: &ResourceRef, watch: bool, form: Form) -> Result<(), Failure> {
     if !watch {
         let object = selection::get(&context.client, resource.kind, &resource.namespace, &resource.name).await?;
@@ -39,9 +39,9 @@ pub async fn follow(context: &Context, resource: &ResourceRef, watch: bool, form
     }
 }
 
-/// Prints how far a rollout is. Returns whether it is done.
+/// Prints the progress of a rollout. Returns whether the rollout is complete.
 fn report(object: &Object, form: Form) -> Result<bool, Failure> {
-    let Object::Kept(object) = object else { return Err(Failure::error("the server returned another kind")) };
+    let Object::Kept(object) = object else { return Err(Failure::error("the server returned an unexpected kind")) };
     let progress = progress(object)?;
     match form {
         Form::Text => line(progress.told().1),
@@ -50,7 +50,7 @@ fn report(object: &Object, form: Form) -> Result<bool, Failure> {
     Ok(matches!(progress, Progress::Done(_)))
 }
 
-/// The names of the counts in the status of a StatefulSet and of a DaemonSet.
+/// For each count in the JSON output: its name, the StatefulSet status field, and the DaemonSet status field.
 const COUNTS: [(&str, &str, &str); 4] = [
     ("replicas", "replicas", "currentNumberScheduled"),
     ("updated", "updatedReplicas", "updatedNumberScheduled"),
@@ -78,7 +78,7 @@ fn event(object: &KeptObject, progress: &Progress) -> String {
     event.to_string()
 }
 
-/// Kubernetes: `StatefulSetStatusViewer` and `DaemonSetStatusViewer`.
+/// Computes the progress like Kubernetes' `StatefulSetStatusViewer` and `DaemonSetStatusViewer`.
 fn progress(object: &KeptObject) -> Result<Progress, Failure> {
     let number = |path: &str| object.at(path).and_then(Value::as_i64).unwrap_or(0);
     let text = |path: &str| object.at(path).and_then(Value::as_str).unwrap_or_default();
@@ -130,7 +130,7 @@ fn progress(object: &KeptObject) -> Result<Progress, Failure> {
     })
 }
 
-/// Notes the time of a restart in the template of the pods. Returns whether it was noted already.
+/// Sets the restart annotation in the pod template. Returns `true` if it already had this value.
 pub fn restart(object: &mut KeptObject, annotation: &str, now: &str) -> bool {
     let mut template = object.at("spec.template").cloned().unwrap_or_else(|| json!({}));
     let annotations = &mut template["metadata"]["annotations"];

@@ -1,4 +1,4 @@
-//! `squall set env`: sets, removes and lists the variables of containers.
+//! `squall set env`: sets, removes and lists the environment variables of containers.
 
 use serde_json::json;
 use squall_api::core::v1::{Container, EnvVar, PodSpec};
@@ -14,7 +14,7 @@ use crate::modify::{Existing, change_pod_spec};
 use crate::output::{escaped, line, line_error};
 use crate::selection::{self, Wanted};
 
-/// The wanted variables.
+/// The requested changes to the environment.
 struct Wish {
     set: Vec<EnvVar>,
     remove: Vec<String>,
@@ -27,7 +27,7 @@ pub async fn run(context: &Context, args: SetEnvArgs) -> Result<(), Failure> {
     if what.is_empty() && args.set.files.filename.is_empty() {
         return Err(Failure::error(NO_RESOURCES));
     }
-    let mut wish = wish(&variables)?;
+    let mut wish = parse_update(&variables)?;
     if let Some(from) = &args.from {
         wish.set.extend(keys_of(context, from, &args).await?);
     }
@@ -47,7 +47,7 @@ pub async fn run(context: &Context, args: SetEnvArgs) -> Result<(), Failure> {
     .await
 }
 
-fn wish(words: &[&String]) -> Result<Wish, Failure> {
+fn parse_update(words: &[&String]) -> Result<Wish, Failure> {
     let mut wish = Wish { set: Vec::new(), remove: Vec::new() };
     for word in words {
         match (word.split_once('='), word.strip_suffix('-')) {
@@ -73,7 +73,7 @@ fn variable(name: &str, fill: impl FnOnce(&mut EnvVar)) -> EnvVar {
     variable
 }
 
-/// Makes a variable for each key of a config map or a secret, which is `configmap/NAME` or `secret/NAME`.
+/// Builds a variable for each key of the source `from`, which is `configmap/NAME` or `secret/NAME`.
 async fn keys_of(context: &Context, from: &str, args: &SetEnvArgs) -> Result<Vec<EnvVar>, Failure> {
     let unsupported =
         || Failure::error("only objects of type configmap or secret can be a source: --from=configmap/NAME");
@@ -90,7 +90,7 @@ async fn keys_of(context: &Context, from: &str, args: &SetEnvArgs) -> Result<Vec
     let made = keys.iter().filter(wanted).map(|key| {
         let field = if kind == Kind::Secret { "secretKeyRef" } else { "configMapKeyRef" };
         let source = json!({field: {"name": name, "key": key}});
-        // kubectl: a key becomes a name of capitals, digits and underscores.
+        // As in kubectl, a key is converted to upper-case letters, digits and underscores.
         let letter = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_uppercase() } else { '_' };
         let own: String = key.chars().map(letter).collect();
         if own != **key {

@@ -46,10 +46,10 @@ async fn image(context: &Context, args: SetArgs) -> Result<(), Failure> {
     .await
 }
 
-/// Says so if an image is probably misspelt. It may exist all the same, and a cluster may simulate it.
+/// Warns if an image name looks misspelled. It is not an error, because the image may exist or be simulated.
 pub fn doubt_image(image: &str) {
     if let Some(meant) = squall_why::meant(image) {
-        line_error(&format!("note: is {image} misspelt? {meant} is well known"));
+        line_error(&format!("note: {image} may be misspelled; did you mean {meant}?"));
     }
 }
 
@@ -97,7 +97,7 @@ async fn each(
         let how = (changes.dry_run, args.change.field_manager.as_deref());
         match modify(context, &chosen.resource, how, &change).await {
             Ok(Some(object)) => changes.report(&object, done)?,
-            // kubectl says nothing when there is nothing to change.
+            // kubectl prints nothing when there is no change.
             Ok(None) => {}
             Err(failure) => failures.push(failure),
         }

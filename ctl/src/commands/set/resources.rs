@@ -1,4 +1,4 @@
-//! `squall set resources`: sets what containers request and may use.
+//! `squall set resources`: sets the resource requests and limits of containers.
 
 use std::collections::BTreeMap;
 
@@ -42,7 +42,7 @@ fn amounts(text: &str) -> Result<Amounts, Failure> {
             .ok_or_else(|| Failure::error(format!("invalid argument syntax {pair}, expected <resource>=<quantity>")))?;
         let quantity = Quantity { string: amount.to_owned() };
         if parse(&quantity).is_none() {
-            return Err(Failure::error(format!("{amount:?} is no quantity such as 100m, 1.5 or 64Mi")));
+            return Err(Failure::error(format!("invalid quantity {amount:?}: expected a value like 100m, 1.5 or 64Mi")));
         }
         Ok((name.to_owned(), quantity))
     });

@@ -17,7 +17,7 @@ use super::misuse;
 use crate::failure::Failure;
 use crate::output::{line, line_error};
 
-/// The topic that lists what is assumed.
+/// The `--explain` topic that lists the test's assumptions.
 const ASSUMPTIONS_TOPIC: &str = "assumptions";
 
 /// Explains a check and prints its scenarios, lists the assumptions, or lists the checks.
@@ -39,7 +39,8 @@ pub fn explain(topic: &str, checks: &[Check], models: &[Model]) -> Result<(), Fa
     Ok(())
 }
 
-/// Writes a scenario for each check, as a start for the user's own. Several clusters get a subdirectory each.
+/// Writes a scenario for each check, as a starting point for custom scenarios. If the test uses several clusters, each
+/// gets a subdirectory.
 pub fn export(directory: &Path, checks: &[Check], models: &[Model]) -> Result<(), Failure> {
     let batches = batches(models);
     for (index, (model, batch)) in batches.iter().enumerate() {
@@ -60,7 +61,7 @@ fn batches(models: &[Model]) -> Vec<(&Model, Batch)> {
     models.iter().flat_map(|model| plan::batches(model).into_iter().map(move |batch| (model, batch))).collect()
 }
 
-/// Names what the scenarios do not contain.
+/// Prints the objects that the scenarios leave out.
 pub fn report_left_out(models: &[Model], skipped: &[Skipped]) {
     for problem in models.iter().flat_map(|model| &model.problems) {
         let text = format!("left out: {}: {} {}", problem.location, problem.object, problem.message);
@@ -71,7 +72,7 @@ pub fn report_left_out(models: &[Model], skipped: &[Skipped]) {
     }
 }
 
-/// Writes a project file for what a request finds.
+/// Writes a project file for the targets that `request` discovers.
 pub async fn init(mut request: Request) -> Result<(), Failure> {
     if request.paths.is_empty() {
         request.paths.push(".".into());

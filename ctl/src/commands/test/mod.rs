@@ -1,6 +1,6 @@
 //! `squall test`: reads the flags and the project file, runs [`squall_manifest_test`], and chooses the exit code.
 //!
-//! `explain` has the modes that run nothing, and `outputs` the files that a test writes.
+//! `explain` implements the modes that start no cluster. `outputs` writes the result files.
 
 mod explain;
 mod outputs;
@@ -21,10 +21,10 @@ use crate::interruption::Interruption;
 use crate::output::line_error;
 use outputs::Outputs;
 
-/// The number of clusters for each CPU. They mostly wait.
+/// The default number of parallel clusters per CPU. The clusters are mostly idle.
 const CLUSTERS_PER_CPU: usize = 2;
 const MAX_CLUSTERS: usize = 8;
-/// The largest number of workloads in all targets together.
+/// The maximum number of workloads across all targets.
 const MAX_WORKLOADS: usize = 1_000;
 /// The exit code of a test without a verdict.
 const INCONCLUSIVE: u8 = 4;
@@ -55,7 +55,7 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
     }
     if request.paths.is_empty() && project.is_none() {
         let text =
-            "name the manifests to test: a file, a directory, a chart, or - for standard input; or run with --init";
+            "specify the manifests to test: a file, a directory, a chart, or - for standard input; or run with --init";
         return Err(Failure::usage("test", text));
     }
     let project = project.unwrap_or_default();
@@ -66,18 +66,18 @@ async fn test(args: &TestArgs) -> Result<(), Failure> {
     let mut models = Vec::new();
     for target in found.targets {
         models.push(Model::new(target, &context));
-        // A signal is noticed only between two polls.
+        // Yield so that a pending signal can be handled.
         tokio::task::yield_now().await;
     }
     let workloads: usize = models.iter().map(|model| model.workloads.len()).sum();
     if workloads > MAX_WORKLOADS {
         return Err(misuse(format!(
-            "found {workloads} workloads, and the limit is {MAX_WORKLOADS}: name a subdirectory, or exclude some"
+            "found {workloads} workloads, and the limit is {MAX_WORKLOADS}; test a subdirectory, or use --exclude"
         )));
     }
     for name in project.unknown_workloads(&models).into_iter().filter(|_| request.paths.is_empty()) {
         line_error(&visible(&format!(
-            "warning: {} names the workload {name}, which no target has",
+            "warning: {} refers to the workload {name}, which is not in any target",
             project::FILE_NAME
         )));
     }
@@ -115,7 +115,7 @@ async fn run_checks(
     })?;
     let options = Options { directory: directory.path().to_owned(), ..options };
     for program in models.iter().flat_map(|model| &model.programs) {
-        line_error(&visible(&format!("real program: {program}; --process-images off simulates it")));
+        line_error(&visible(&format!("real program: {program}; use --process-images off to simulate it")));
     }
     let mut outcome = squall_manifest_test::test(models, &options, show_progress).await;
     outputs.apply_baseline(&mut outcome, repository)?;

@@ -12,7 +12,7 @@ use crate::cli::{TestArgs, TestOutput};
 use crate::failure::Failure;
 use crate::output::{line_error, text};
 
-/// The start of every file that `--fixed` has written, in this release or an earlier one.
+/// The prefix of every file written by `--fixed`, in this release or an earlier one.
 const FIXED_MARK: &str = "# Written by \"squall test";
 
 /// Where the result of a test goes.
@@ -38,7 +38,7 @@ impl<'a> Outputs<'a> {
             && !fs::read(path).is_ok_and(|old| old.is_empty() || old.starts_with(FIXED_MARK.as_bytes()))
         {
             return Err(misuse(format!(
-                "--fixed would replace {}, which it has not written; name a new file",
+                "--fixed would replace {}, which it did not generate; choose a new file",
                 path.display()
             )));
         }
@@ -50,7 +50,7 @@ impl<'a> Outputs<'a> {
         Ok(Self { args, baseline: baseline.transpose()? })
     }
 
-    /// Marks the known findings. A baseline that does not exist yet is written, unless the lab has failed.
+    /// Marks the known findings. Creates the baseline if it does not exist, unless the test is incomplete.
     pub fn apply_baseline(&self, outcome: &mut Outcome, repository: &Repository) -> Result<(), Failure> {
         match (&self.baseline, &self.args.baseline) {
             (Some(baseline), _) => baseline.apply(outcome, repository),
@@ -61,14 +61,14 @@ impl<'a> Outputs<'a> {
                 baseline.apply(outcome, repository);
             }
             (None, Some(path)) => {
-                line_error(&format!("{} is not written, because the test is incomplete", path.display()));
+                line_error(&format!("{} was not written, because the test is incomplete", path.display()));
             }
             (None, None) => {}
         }
         Ok(())
     }
 
-    /// Writes every file, and then the report on standard output. One file that fails does not keep the others back.
+    /// Writes every file, and then prints the report. A failure to write one file does not affect the others.
     pub fn write(&self, report: &Report, outcome: &Outcome, repository: &Repository) -> Result<(), Failure> {
         let args = self.args;
         let render = |format| match format {
@@ -96,11 +96,11 @@ impl<'a> Outputs<'a> {
     }
 }
 
-/// Checks that a file can be written, without changing or leaving anything.
+/// Checks that a file can be written, without modifying it or leaving a new file behind.
 fn check_writable(path: &Path) -> io::Result<()> {
     match fs::metadata(path) {
         Ok(metadata) if metadata.is_file() || metadata.is_dir() => OpenOptions::new().append(true).open(path).map(drop),
-        // Opening a pipe would wait for its reader, and closing it would end that reader.
+        // Opening a pipe would block until it has a reader, and closing it would send that reader EOF.
         Ok(_) => Ok(()),
         Err(error) if error.kind() == ErrorKind::NotFound && path.is_symlink() => Ok(()),
         Err(_) => File::create_new(path).and_then(|_| fs::remove_file(path)),
