@@ -1,42 +1,42 @@
-//! Regular expressions as Go reads them: patterns of schemas, and `matches` in CEL.
+//! Regular expressions with Go's syntax, for schema patterns and CEL's `matches`.
 //!
-//! The crate `regex` takes almost the same language. [`translated`] writes a pattern anew in the crate's words where the
-//! two differ: `\d`, `\w`, `\s` and `\b` are ASCII, a brace that begins no count stands for itself, and a class knows no
-//! set operations. It refuses what only the crate takes.
+//! The `regex` crate accepts almost the same syntax. [`translate`] rewrites a pattern where the two differ: in Go,
+//! `\d`, `\w`, `\s` and `\b` are ASCII-only, a brace that does not start a repetition is a literal, and character
+//! classes have no set operations. Syntax that only the crate accepts is rejected.
 
 use std::iter::Peekable;
 use std::str::Chars;
 
 use regex::{Regex, RegexBuilder};
 
-/// The largest count of a repetition.
+/// Maximum repetition count.
 const MAX_COUNT: u32 = 1000;
 
-/// Compiles a pattern. Matching takes linear time, and a program of more than `size` bytes is an error.
+/// Compiles a pattern. Matching takes linear time. Fails if the compiled program exceeds `size` bytes.
 pub fn compiled(pattern: &str, size: usize) -> Result<Regex, String> {
     RegexBuilder::new(&translated(pattern)?).size_limit(size).build().map_err(|error| error.to_string())
 }
 
-/// A pattern in the making.
+/// The state of a translation.
 struct Translator<'a> {
     rest: Peekable<Chars<'a>>,
     out: String,
 }
 
-/// The meaning of a backslash and the characters after it.
+/// The meaning of an escape sequence.
 enum Escaped {
-    /// A character.
+    /// A literal character.
     Literal(char),
-    /// Characters, as the inside of a class.
+    /// A character class, without its brackets.
     Class(String),
-    /// A place between characters, or a quoted text.
+    /// An assertion, or quoted text.
     Other(String),
 }
 
-/// Returns a pattern that means in the crate `regex` what this one means in Go.
+/// Translates a Go pattern to an equivalent pattern for the `regex` crate.
 fn translated(pattern: &str) -> Result<String, String> {
     let mut this = Translator { rest: pattern.chars().peekable(), out: String::with_capacity(pattern.len()) };
-    // Whether an operator like `*` ended right here: Go refuses another one.
+    // Whether the previous token was a repetition operator. Go rejects two in a row.
     let mut repeated = false;
     while let Some(next) = this.rest.next() {
         let repeats = match next {
@@ -84,7 +84,7 @@ fn translated(pattern: &str) -> Result<String, String> {
 }
 
 impl Translator<'_> {
-    /// Writes a character that stands for itself, inside a class or outside.
+    /// Writes a literal character, in a form that is valid inside and outside a class.
     fn literal(&mut self, literal: char) {
         if literal.is_ascii() && !literal.is_ascii_alphanumeric() {
             self.out.push_str(&format!("\\x{{{:x}}}", u32::from(literal)));
@@ -93,7 +93,7 @@ impl Translator<'_> {
         }
     }
 
-    /// Reads what follows a backslash.
+    /// Parses an escape sequence after its backslash.
     fn escaped(&mut self) -> Result<Escaped, String> {
         let next = self.rest.next().ok_or("trailing backslash at end of expression")?;
         Ok(match next {
@@ -121,7 +121,7 @@ impl Translator<'_> {
         })
     }
 
-    /// Reads the name of a property of Unicode, such as `L`, `{Greek}` or `{^Greek}`.
+    /// Parses the name of a Unicode property, such as `L`, `{Greek}` or `{^Greek}`.
     fn property(&mut self, negated: bool) -> Result<String, String> {
         let name: String = match self.rest.next() {
             Some('{') => {
@@ -132,7 +132,7 @@ impl Translator<'_> {
             None => String::new(),
         };
         let (name, negated) = name.strip_prefix('^').map_or((name.as_str(), negated), |name| (name, !negated));
-        // Go knows categories and scripts by their own names alone; the crate is more generous.
+        // Go accepts only the exact names of categories and scripts, whereas the crate also accepts other spellings.
         let is_name = name.starts_with(|first: char| first.is_ascii_uppercase())
             && name.chars().all(|next| next.is_ascii_alphabetic() || next == '_');
         if !is_name {
@@ -141,7 +141,7 @@ impl Translator<'_> {
         Ok(format!("\\{}{{{name}}}", if negated { 'P' } else { 'p' }))
     }
 
-    /// Reads the rest of a quoted text, up to `\E` or the end.
+    /// Parses quoted text after `\Q`, up to `\E` or the end.
     fn quoted(&mut self) -> String {
         let mut text = String::new();
         while let Some(next) = self.rest.next() {
@@ -164,7 +164,7 @@ impl Translator<'_> {
         number.ok_or_else(|| format!("invalid escape sequence: `\\x{digits}`"))
     }
 
-    /// Reads up to three octal digits. A single one would be a reference to a group, which Go does not have.
+    /// Parses up to three octal digits. A single nonzero digit would be a backreference, which Go does not support.
     fn octal(&mut self, first: char) -> Result<char, String> {
         let mut digits = first.to_string();
         while digits.len() < 3
@@ -179,7 +179,7 @@ impl Translator<'_> {
         number.ok_or_else(|| format!("invalid escape sequence: `\\{digits}`"))
     }
 
-    /// Reads what follows an opening bracket: a class, up to its closing one.
+    /// Translates a character class after its opening bracket.
     fn class(&mut self) -> Result<(), String> {
         self.out.push('[');
         if self.rest.next_if_eq(&'^').is_some() {
@@ -203,7 +203,7 @@ impl Translator<'_> {
                 }
             };
             self.literal(low);
-            // A hyphen before the closing bracket stands for itself.
+            // A hyphen before the closing bracket is a literal.
             let mut ahead = self.rest.clone();
             if ahead.next() == Some('-') && ahead.peek().is_some_and(|after| *after != ']') {
                 self.rest = ahead;
@@ -219,7 +219,7 @@ impl Translator<'_> {
         Ok(())
     }
 
-    /// Reads an element of a class, which begins with this character.
+    /// Parses a class element that starts with `first`.
     fn element(&mut self, first: char) -> Result<Escaped, String> {
         if first != '\\' {
             return Ok(Escaped::Literal(first));
@@ -230,18 +230,18 @@ impl Translator<'_> {
         }
     }
 
-    /// Copies a class with a name, such as `[:alpha:]`, if one follows an opening bracket.
+    /// Copies a named class such as `[:alpha:]`, if one follows. Returns whether it did.
     fn named(&mut self) -> bool {
         let longest = "[:^xdigit:]".len();
         let text: String = self.rest.clone().take(longest).collect();
         let Some((name, _)) = text.strip_prefix(':').and_then(|text| text.split_once(":]")) else { return false };
         self.out.push_str(&format!("[:{name}:]"));
-        // Its colons and the bracket count too.
+        // Skip the name, both colons and the closing bracket.
         self.rest.by_ref().take(name.chars().count().saturating_add(3)).for_each(drop);
         true
     }
 
-    /// Reads what follows an opening parenthesis. The crate has flags that Go has not.
+    /// Translates the start of a group, and rejects the flags that the crate supports but Go does not.
     fn group(&mut self) -> Result<(), String> {
         self.out.push('(');
         let mut ahead = self.rest.clone();
@@ -255,7 +255,8 @@ impl Translator<'_> {
         Err(format!("invalid or unsupported Perl syntax: `(?{flags}`"))
     }
 
-    /// Reads what follows an opening brace: a count, or else the brace stands for itself. Returns whether it is a count.
+    /// Translates a repetition count after its opening brace, or else writes the brace as a literal. Returns whether it
+    /// was a count.
     fn count(&mut self) -> Result<bool, String> {
         let longest = "1000,1000}".len();
         let text: String = self.rest.clone().take(longest).collect();

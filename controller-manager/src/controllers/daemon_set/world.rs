@@ -21,7 +21,7 @@ use crate::runtime::{Action, Key};
 pub struct World {
     pub set: DaemonSet,
     pub nodes: Vec<Node>,
-    /// Oldest first.
+    /// The pods, oldest first.
     pub pods: Vec<Pod>,
     pub revisions: Vec<ControllerRevision>,
     /// The pod versions on each node after each change: `1` is available, `1?` is not ready, and `1!` is terminating.

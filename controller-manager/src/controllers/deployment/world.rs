@@ -15,7 +15,7 @@ use crate::runtime::Action;
 /// A simulation of one Deployment whose ReplicaSets become available one replica at a time.
 pub struct World {
     pub deployment: Deployment,
-    /// Oldest first.
+    /// The ReplicaSets, oldest first.
     pub sets: Vec<ReplicaSet>,
     pub seconds: i64,
     /// The sizes of all ReplicaSets after each change.

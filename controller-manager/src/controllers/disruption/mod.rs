@@ -26,7 +26,7 @@ pub struct DisruptionController {
     pub timing: Timing,
 }
 
-/// The observed state of a key.
+/// The observed state of a PodDisruptionBudget or of a pod.
 pub enum Observed {
     /// A PodDisruptionBudget.
     Budget(Covered),

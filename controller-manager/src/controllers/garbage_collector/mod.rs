@@ -20,7 +20,7 @@ pub struct GarbageCollector;
 /// An object that has owners or a garbage collector finalizer.
 pub struct Item {
     object: Object,
-    /// Each owner that it references, and the state of that owner.
+    /// The object's owner references, each with the state of that owner.
     owners: Vec<(OwnerReference, Owner)>,
     /// The owner references whose UID belongs to an object in another namespace.
     elsewhere: Vec<OwnerReference>,

@@ -140,7 +140,7 @@ fn a_load_is_followed_quickly_up_and_slowly_down() {
     assert_eq!(world.condition("ScalingLimited"), ("True", "ScaleUpLimit"));
     assert_eq!(world.run(500, 6), [8, 10, 10, 10, 10, 10]);
     assert_eq!(world.condition("ScalingActive"), ("True", "ValidMetricFound"));
-    // The last recommendation of ten was at second 90.
+    // The last recommendation of 10 replicas was made at second 90.
     let sizes = world.run(100, 20);
     assert_eq!(sizes[..19], [10; 19]);
     assert_eq!(world.size(), 2);

@@ -36,7 +36,7 @@ pub struct Observed {
     pods: Vec<Arc<Pod>>,
     /// Whether the node is seen for the first time.
     is_new: bool,
-    /// Time since its last heartbeat was seen.
+    /// Time since the node's last heartbeat was observed.
     silence: Duration,
     /// How much of the node's zone or the cluster is unhealthy.
     trouble: Trouble,

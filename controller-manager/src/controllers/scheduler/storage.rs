@@ -175,7 +175,7 @@ impl Storage {
         node: &Node,
     ) -> Option<Vec<(&'a PersistentVolumeClaim, Supply<'a>)>> {
         let mut claims: Vec<&PersistentVolumeClaim> = delayed.iter().map(AsRef::as_ref).collect();
-        // As in Kubernetes, match the claims in order of size, smallest first.
+        // As in Kubernetes, match the smallest claims first, so that a small claim does not take the only large volume.
         claims.sort_by_key(|claim| size_of(claim));
         let mut taken: HashSet<&str> = HashSet::new();
         let mut supplies = Vec::new();

@@ -1,4 +1,4 @@
-//! The result of a loop so far: a decision, a count, a list or a map.
+//! The accumulator of a comprehension: a boolean, a count, a list or a map.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,22 +9,22 @@ use crate::cel::{Failure, NO_OVERLOAD};
 
 type Outcome = Result<Value, Failure>;
 
-/// The next step of a loop after a round.
+/// Whether a comprehension continues after an iteration.
 #[derive(PartialEq, Eq)]
 pub enum Next {
     Round,
     Stop,
 }
 
-/// The result of a loop so far.
+/// The partial result of a comprehension.
 pub enum Accumulator {
-    /// `all` and `exists`, with the value that decides.
+    /// For `all` and `exists`. `decisive_value` is the value that ends the loop early.
     Decision {
         decides: bool,
         is_decided: bool,
         failure: Option<Failure>,
     },
-    /// `exists_one`.
+    /// For `exists_one`.
     Count(u64),
     List {
         keeps_element: bool,
@@ -45,14 +45,14 @@ impl Accumulator {
             MacroKind::Filter => Self::List { keeps_element: true, items: Vec::new() },
             MacroKind::TransformMap => Self::Map { merges: false, map: BTreeMap::new() },
             MacroKind::TransformMapEntry => Self::Map { merges: true, map: BTreeMap::new() },
-            // The others are no loops, or have one of `map`.
+            // The other macros are not loops, or they loop like `map`.
             MacroKind::Map | MacroKind::OptMap | MacroKind::OptFlatMap | MacroKind::SortBy | MacroKind::Bind => {
                 Self::List { keeps_element: false, items: Vec::new() }
             }
         }
     }
 
-    /// Adds the outcome of a round; the first variable is an element or its key.
+    /// Adds the result of one iteration. `first` is the value of the first loop variable: an element or a key.
     pub fn add(&mut self, found: Outcome, first: Option<Value>) -> Result<Next, Failure> {
         match self {
             Self::Decision { decides, is_decided, failure } => match found {
@@ -98,7 +98,7 @@ fn truth(value: Value) -> Result<bool, Failure> {
     if let Value::Bool(value) = value { Ok(value) } else { Err(Failure::Error(NO_OVERLOAD.to_owned())) }
 }
 
-/// Adds an entry to a map that does not have its key yet.
+/// Adds an entry to a map. Fails if the key already exists or has an unsupported type.
 pub fn insert(map: &mut BTreeMap<Key, Value>, key: &Value, value: Value) -> Result<(), Failure> {
     let key = key.key().ok_or_else(|| Failure::Error(format!("unsupported key type: {}", key.type_name())))?;
     if map.contains_key(&key) {

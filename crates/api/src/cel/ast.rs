@@ -1,17 +1,17 @@
-//! Expressions as they are parsed.
+//! The syntax tree of a parsed expression.
 
-/// An expression and the place of it.
+/// An expression and its position in the source.
 #[derive(Debug, Clone)]
 pub struct Expr {
-    /// The position of the token that an error points to, in characters from the beginning.
+    /// The character offset of the token that errors point to.
     pub at: usize,
-    /// How deep the expression nests.
+    /// The nesting depth of the expression.
     pub depth: usize,
     pub node: Node,
 }
 
 impl Expr {
-    /// Returns the name that the expression is, such as `Object.spec`.
+    /// Returns the expression as a qualified name, such as `Object.spec`, if it is one.
     pub fn name(&self) -> Option<String> {
         match &self.node {
             Node::Ident(name) => Some(name.clone()),
@@ -23,7 +23,7 @@ impl Expr {
     }
 }
 
-/// A kind of expression. Operators are calls of functions with the names that CEL gives them, such as `_+_`.
+/// A kind of expression. Operators are represented as calls with CEL's operator names, such as `_+_`.
 #[derive(Debug, Clone)]
 pub enum Node {
     Literal(Literal),
@@ -47,7 +47,7 @@ pub enum Literal {
     Bytes(Vec<u8>),
 }
 
-/// A field of an object or a value of a map.
+/// A selection of an object's field or a map's value.
 #[derive(Debug, Clone)]
 pub struct Select {
     pub operand: Box<Expr>,
@@ -65,7 +65,7 @@ pub struct Call {
     pub args: Vec<Expr>,
 }
 
-/// An element of a list: `x`, or `?x`, which is left out if it has no value.
+/// An element of a list: `x`, or `?x`, which is omitted if the optional is empty.
 #[derive(Debug, Clone)]
 pub struct Element {
     pub value: Expr,
@@ -86,15 +86,15 @@ pub struct Message {
     pub fields: Vec<(String, Element)>,
 }
 
-/// A loop over a list or a map, or a step with an optional value.
+/// A macro: a comprehension over a list or map, or an operation on an optional value.
 #[derive(Debug, Clone)]
 pub struct Macro {
     pub kind: MacroKind,
     /// The list, map or optional value.
     pub range: Expr,
-    /// The names of one variable, or of two: the index or the key, and the value.
+    /// The names of the loop variables: either one, or two (the index or key, and the value).
     pub variables: Vec<String>,
-    /// The condition of `map` and `transform…` with a filter.
+    /// The filter condition of `map` and the `transform…` macros, if present.
     pub filter: Option<Expr>,
     pub body: Expr,
 }
@@ -116,7 +116,7 @@ pub enum MacroKind {
 }
 
 impl MacroKind {
-    /// Returns the macro of this name and number of variables, and whether a filter may come before its body.
+    /// Returns the macro with this name and number of variables, and whether it accepts a filter before its body.
     pub fn named(name: &str, variables: usize) -> Option<(Self, bool)> {
         Some(match (name, variables) {
             ("all", _) => (Self::All, false),

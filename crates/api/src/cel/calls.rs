@@ -1,4 +1,4 @@
-//! Calls functions: finds the overload that fits the values, its price and its result.
+//! Function calls: selects the overload for the argument values, and computes the call's cost and result.
 
 use crate::cel::functions::Overload;
 use crate::cel::prices::{self, Arg, NEW_LIST};
@@ -9,13 +9,13 @@ use crate::cel::types::{Declaration, Type};
 use crate::cel::value::{Key, Value};
 use crate::cel::{NO_OVERLOAD, core_functions, equality, library};
 
-/// Returns the overload that fits the values.
+/// Returns the overload that matches the argument values.
 pub fn overload(
     function: &str,
     overloads: &[&'static Overload],
     values: &[Value],
 ) -> Result<&'static Overload, String> {
-    // These look at their lists themselves.
+    // These functions check their list elements themselves.
     let takes_any = matches!(function, "flatten" | "sort");
     let fits = |overload: &&&Overload| {
         overload.args.len() == values.len()
@@ -24,7 +24,8 @@ pub fn overload(
     overloads.iter().find(fits).copied().ok_or_else(|| no_overload(function, values))
 }
 
-/// cel-go names the function and the types, unless it is one of the oldest functions.
+/// Returns the error for a call without a matching overload. cel-go includes the function and argument types, except
+/// for its oldest functions.
 fn no_overload(function: &str, values: &[Value]) -> String {
     match function {
         "contains" | "startsWith" | "endsWith" | "matches" | "find" | "findAll" => NO_OVERLOAD.to_owned(),
@@ -37,7 +38,7 @@ fn no_overload(function: &str, values: &[Value]) -> String {
     }
 }
 
-/// Whether a value has a type. The first element decides for a list and a map.
+/// Returns whether a value has the given type. For a list or map, only the first element is checked.
 fn is(value: &Value, kind: &Type) -> bool {
     match (kind, value) {
         (Type::Variable(_) | Type::Dyn, _) => true,
@@ -61,22 +62,22 @@ fn is(value: &Value, kind: &Type) -> bool {
     }
 }
 
-/// Functions whose price depends on the overload. cel-go takes 1 if it does not know before which one it will be.
+/// Functions whose cost depends on the overload. cel-go charges 1 if the overload is not known at compile time.
 const BY_OVERLOAD: [&str; 9] = ["_+_", "_<_", "_<=_", "_>_", "_>=_", "@in", "bytes", "sort", "string"];
 
-/// Returns the price of a call, which is paid before it: Kubernetes' `CallCost` and cel-go's `costCall`. So many overloads
-/// fitted before the values were known.
+/// Returns the cost that is charged before a call (Kubernetes' `CallCost` and cel-go's `costCall`). `candidates` is the
+/// number of overloads that matched at compile time.
 pub fn price(function: &str, fitting: usize, overload: &Overload, args: &[Checked], values: &[Value]) -> u64 {
     match (function, args, values) {
         ("sort", _, [Value::List(items)]) if fitting > 1 => sorting_unknown(items),
         _ if fitting > 1 && BY_OVERLOAD.contains(&function) => values.iter().map(effort).fold(1, u64::max),
-        // cel-go looks for these in a hash table.
+        // cel-go looks up constants in a hash table.
         ("@in", [_, Checked { node: Typed::Constant { .. }, .. }], [_, list]) => list.size() / SEARCHED,
-        // These cost what they make.
+        // These functions are charged for their result instead.
         ("join" | "slice", ..) => 0,
         ("isSorted" | "sum" | "max" | "min" | "indexOf" | "lastIndexOf", _, [of, ..]) => traversal(of),
         ("_==_", _, [Value::Library(_), _]) => 1,
-        // The estimate takes the length of the other text.
+        // The runtime cost uses the receiver's length, whereas the static estimate uses the argument's length.
         ("startsWith" | "endsWith", _, [text, _]) => text.size().div_ceil(10),
         ("sort" | "distinct", _, [Value::List(items)]) => comparing_all(items),
         ("containsIP" | "containsCIDR", _, [Value::Library(Special::Cidr(range)), other]) => {
@@ -87,7 +88,7 @@ pub fn price(function: &str, fitting: usize, overload: &Overload, args: &[Checke
     }
 }
 
-/// The price of looking at every part of a value; the bytes of each text are counted in tens.
+/// Returns the cost of visiting every part of a value. A string costs 1 per 10 bytes.
 fn traversal(of: &Value) -> u64 {
     let bytes = |length: usize| u64::try_from(length / 10).unwrap_or(u64::MAX);
     match of {
@@ -102,7 +103,7 @@ fn traversal(of: &Value) -> u64 {
     }
 }
 
-/// The price of comparing each element with each other one, and of a new list.
+/// Returns the cost of comparing all pairs of elements and building a new list.
 pub fn comparing_all(items: &[Value]) -> u64 {
     let size = u64::try_from(items.len()).unwrap_or(u64::MAX);
     let pairs = size.saturating_mul(size);
@@ -110,17 +111,19 @@ pub fn comparing_all(items: &[Value]) -> u64 {
     pairs.saturating_mul(2).saturating_add(more).saturating_add(NEW_LIST.most).saturating_add(1)
 }
 
-/// The price of sorting a list whose type was not known before. cel-go takes 1, whatever its length.
+/// Returns the cost of sorting a list whose type was unknown at compile time. cel-go charges 1 regardless of the
+/// length.
 pub fn sorting_unknown(items: &[Value]) -> u64 {
     u64::try_from(items.len()).unwrap_or(u64::MAX).max(1)
 }
 
-/// The least price of a call, whatever cel-go says.
+/// Returns the minimum cost of processing a value, which applies even where cel-go charges less.
 fn effort(of: &Value) -> u64 {
     if let Value::List(_) = of { of.size() / SEARCHED } else { of.size() / WRITTEN }
 }
 
-/// The price of looking whether something is in a range: that of comparing its first bytes, and of reading a text.
+/// Returns the cost of a CIDR containment check: comparing the prefix bytes, and parsing the argument if it is a
+/// string.
 fn contained(function: &str, range: Cidr, other: &Value) -> u64 {
     let tenth = |size: u64| size.div_ceil(10);
     let bytes = u64::from(range.length.div_ceil(8));
@@ -129,13 +132,13 @@ fn contained(function: &str, range: Cidr, other: &Value) -> u64 {
     tenth(bytes.saturating_mul(2)).saturating_add(reading).saturating_add(masking)
 }
 
-/// How many values are compared, how many elements copied and how many bytes written at the price of 1.
+/// How many values can be compared, elements copied, or bytes written for one unit of cost.
 const SEARCHED: u64 = 32;
 const COPIED: u64 = 32;
 const WRITTEN: u64 = 256;
 
-/// Returns the price of what a call has made, in so far as its price does not cover it. Kubernetes has a price for `join`
-/// alone: there, a cheap call may write a text of gigabytes.
+/// Returns the additional cost of a call's result, beyond what was already `paid`. Kubernetes charges for the result of
+/// `join` only, so a cheap call can build a string of gigabytes there.
 pub fn surplus(function: &str, result: &Value, paid: u64) -> u64 {
     match (function, result) {
         ("join", text) => Range::of(text.size()).scaled(0.2).most,
@@ -163,7 +166,7 @@ fn arg(value: &Value) -> Arg {
     }
 }
 
-/// Calls a function. Data with a schema is compared and added as the schema says.
+/// Calls a function. Values with a schema are compared and concatenated according to their list type.
 pub fn result(
     function: &str,
     overload: &Overload,
@@ -212,11 +215,11 @@ mod tests {
             ("cidr('10.0.0.0/8').containsCIDR('10.0.0.0/9')", 5),
             ("format.uuid().validate('a')", 19),
             ("format.uuid() == format.uri()", 3),
-            // The length of the text counts, not that of its beginning.
+            // The cost depends on the length of the string, not of the prefix.
             ("'0123456789a'.startsWith('0')", 2),
             ("['0123456789', 'b'].distinct().size()", 20),
             ("['0123456789', 'b'].max()", 1),
-            // It is not known before what is added, so it costs 1.
+            // The operand types of `+` are unknown at compile time, so it costs 1.
             ("[1, 2].all(i, x + x != [])", 2 * 6 + 1),
         ] {
             assert_eq!(evaluated(expression).1, cost, "{expression}");

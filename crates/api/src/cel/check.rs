@@ -1,4 +1,4 @@
-//! Checks the types of an expression, with the rules and the messages of cel-go's checker.
+//! The type checker, which follows the rules and messages of cel-go's checker.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::cel::typed::{Checked, Typed};
 use crate::cel::types::{Declaration, Shape, Type, escape};
 use crate::cel::variable::{MESSAGES, Variable};
 
-/// Checks an expression. The problems are never empty.
+/// Type-checks an expression. On failure, returns at least one problem.
 pub fn check(expr: Expr, variables: Vec<Variable>) -> Result<Checked, Vec<Problem>> {
     let mut checker = Checker { scope: variables, found: Substitution::default(), problems: Vec::new() };
     let mut checked = checker.expr(expr);
@@ -28,7 +28,7 @@ pub fn check(expr: Expr, variables: Vec<Variable>) -> Result<Checked, Vec<Proble
 }
 
 pub(super) struct Checker {
-    /// The variables, the innermost last.
+    /// The variables in scope, innermost last.
     pub(super) scope: Vec<Variable>,
     found: Substitution,
     problems: Vec<Problem>,
@@ -106,7 +106,7 @@ impl Checker {
         Checked { at, kind, declaration, node }
     }
 
-    /// Whether a name such as `a.b.c` begins with a variable.
+    /// Returns whether a qualified name such as `a.b.c` starts with a variable.
     fn is_variable(&self, name: &str) -> bool {
         let first = name.split('.').next().unwrap_or_default();
         self.scope.iter().any(|variable| variable.name == first)
@@ -169,11 +169,12 @@ impl Checker {
         self.overload(at, name, overloads, checked, is_member)
     }
 
-    /// Returns the whole name of a function that belongs to a name and not to a value, such as `sets.contains`.
+    /// Returns the qualified name of a namespaced function such as `sets.contains`, or `None` if the call is a method
+    /// call.
     fn space(&self, target: &Expr, name: &str) -> Option<String> {
         let Node::Ident(space) = &target.node else { return None };
         let whole = format!("{space}.{name}");
-        // Kubernetes: only what makes patches escapes their keys.
+        // As in Kubernetes, `jsonpatch` is available only to expressions that build patches.
         if space == "jsonpatch" && !self.scope.iter().any(|variable| matches!(variable.kind, Type::Library(MESSAGES))) {
             return None;
         }
@@ -220,7 +221,7 @@ impl Checker {
         Checked { at, kind, declaration, node }
     }
 
-    /// Returns the result of an overload if these arguments fit it.
+    /// Returns the result type of an overload, if the arguments match it.
     fn fit(&mut self, overload: &Overload, args: &[Checked]) -> Option<Type> {
         if overload.args.len() != args.len() {
             return None;
@@ -260,7 +261,7 @@ impl Checker {
         (value, inner)
     }
 
-    /// The type of elements that have one of two types.
+    /// Returns the common type of the previous elements and a new element.
     fn join(&mut self, before: Option<Type>, kind: Type) -> Type {
         match before {
             None => kind,
@@ -299,7 +300,8 @@ impl Checker {
         Checked { at, kind: Type::map(key, value), declaration: None, node: Typed::Map(checked) }
     }
 
-    /// An object of a named type is a map of its fields. Whoever takes it checks them.
+    /// Checks an object of a named type, which is treated as a map of its fields. The consumer of the value validates
+    /// the fields.
     fn message(&mut self, at: usize, Message { name, fields }: Message) -> Checked {
         let space = name.split('.').next().unwrap_or_default();
         let is_known = |variable: &Variable| variable.name == space && matches!(variable.kind, Type::Library(MESSAGES));
@@ -317,7 +319,7 @@ impl Checker {
         Checked { at, kind: Type::Dyn, declaration: None, node: Typed::Map(entries) }
     }
 
-    /// Writes what the variables of all types stand for.
+    /// Replaces all type variables in the tree with their inferred types.
     fn resolve(&self, checked: &mut Checked) {
         checked.kind = self.known(&checked.kind);
         free(&mut checked.kind);
@@ -325,7 +327,8 @@ impl Checker {
     }
 }
 
-/// Kubernetes: a field whose name is a word of CEL can be used by its name, and as `__name__`.
+/// Returns the declared name of a field. As in Kubernetes, a field named after a CEL keyword can be accessed by its
+/// name or as `__name__`.
 fn declared_name(target: &Type, field: String) -> String {
     let Type::Object(object) = target else { return field };
     let Shape::Object(fields) = &object.shape else { return field };
@@ -351,7 +354,7 @@ fn instance(kind: &Type, variables: &[Type; 2]) -> Type {
     }
 }
 
-/// Makes types that are not known `dyn`.
+/// Replaces unresolved type variables with `dyn`.
 fn free(kind: &mut Type) {
     match kind {
         Type::Variable(_) => *kind = Type::Dyn,
@@ -376,7 +379,7 @@ fn type_of_literal(literal: &Literal) -> Type {
     }
 }
 
-/// Returns the type that a name stands for.
+/// Returns the type that a type name refers to.
 fn type_named(name: &str) -> Option<&'static str> {
     const NAMES: [&str; 13] = [
         "bool",
@@ -393,12 +396,12 @@ fn type_named(name: &str) -> Option<&'static str> {
         "google.protobuf.Duration",
         "optional_type",
     ];
-    // Only these two have a name in rules.
+    // Only the two `net` library types can be named in rules.
     let libraries = functions::LIBRARY.iter().map(|(_, name)| name).filter(|name| name.starts_with("net."));
     NAMES.iter().chain(libraries).find(|known| **known == name).copied()
 }
 
-/// Returns a chain of names such as `a.b.c`.
+/// Returns a selection as a qualified name such as `a.b.c`, if it is one.
 fn qualified(select: &Select) -> Option<String> {
     if select.is_test || select.is_optional {
         return None;

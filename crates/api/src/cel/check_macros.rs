@@ -1,4 +1,4 @@
-//! Checks the types of macros: loops over lists and maps, and steps with optional values.
+//! Type-checks macros: comprehensions over lists and maps, and operations on optional values.
 
 use std::sync::Arc;
 
@@ -34,7 +34,7 @@ impl Checker {
         Checked { at, kind: result, declaration, node }
     }
 
-    /// Whether a call of `bind` on this is the macro.
+    /// Returns whether a call of `bind` on `target` is the `cel.bind` macro.
     pub(super) fn is_bindings(&self, target: Option<&Expr>) -> bool {
         let is_space = matches!(target, Some(Expr { node: Node::Ident(name), .. }) if name == "cel");
         is_space && self.scope.iter().any(Variable::is_bindings)
@@ -162,7 +162,7 @@ impl Checker {
         }
     }
 
-    /// The type of a list that is sorted by keys of a type.
+    /// Returns the result type of `sortBy` with keys of type `key`.
     fn sorted_type(&mut self, at: usize, range: &Checked, key: &Type) -> Type {
         let found = self.known(&range.kind);
         if !key.is_dyn() && !key.is_ordered() || !found.is_dyn() && !matches!(found, Type::List(_)) {

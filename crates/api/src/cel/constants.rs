@@ -1,5 +1,5 @@
-//! Evaluates the parts of an expression that no variable changes, once. Kubernetes does so too, and evaluations have them
-//! for nothing.
+//! Constant folding: evaluates constant subexpressions once, at compile time. As in Kubernetes, they then cost nothing
+//! at run time.
 
 use crate::cel::eval::Evaluator;
 use crate::cel::patterns::Patterns;
@@ -7,16 +7,17 @@ use crate::cel::typed::{Checked, Typed};
 use crate::cel::types::Type;
 use crate::cel::value::Value;
 
-/// Conversions whose result is a constant if their argument is one.
+/// Conversions that are folded if their argument is constant.
 const CONVERSIONS: [&str; 10] =
     ["bool", "bytes", "double", "duration", "dyn", "int", "string", "timestamp", "type", "uint"];
 
-/// Replaces lists, maps and conversions of constants by their values. One that fails is kept, and fails later.
+/// Replaces constant lists, maps and conversions with their values. An expression that fails is kept, so that it fails
+/// at run time.
 pub fn fold(expr: &mut Checked) {
     expr.each_below(&mut fold);
     let is_made_of_constants = match &expr.node {
         Typed::List(items) => items.iter().all(|(item, is_optional)| is_constant(item) && !is_optional),
-        // An object of a named type is made anew each time.
+        // An object of a named type is built in each evaluation.
         Typed::Map(entries) if matches!(expr.kind, Type::Map(..)) => {
             entries.iter().all(|(key, value, is_optional)| is_constant(key) && is_constant(value) && !is_optional)
         }
@@ -35,7 +36,7 @@ fn value(of: &Checked) -> Option<Value> {
     Evaluator::new(Vec::new(), u64::MAX, &mut patterns).eval(of).ok()
 }
 
-/// Whether no evaluation is needed.
+/// Returns whether an expression is a constant.
 pub fn is_constant(of: &Checked) -> bool {
     matches!(of.node, Typed::Literal(_) | Typed::TypeName(_) | Typed::Constant { .. })
 }

@@ -1,4 +1,4 @@
-//! The operators and functions of CEL itself.
+//! The standard operators and functions of CEL.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use crate::cel::{NO_OVERLOAD, go, time};
 
 type Outcome = Result<Value, String>;
 
-/// Calls a function of CEL itself; `None` if it belongs to a library.
+/// Calls a standard function, or returns `None` if the function belongs to a library.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let outcome = match (function, args) {
         ("!_", [Value::Bool(value)]) => Ok(Value::Bool(!value)),
@@ -36,7 +36,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
         ("contains", [Value::String(text), Value::String(part)]) => Ok(Value::Bool(text.contains(&**part))),
         ("startsWith", [Value::String(text), Value::String(part)]) => Ok(Value::Bool(text.starts_with(&**part))),
         ("endsWith", [Value::String(text), Value::String(part)]) => Ok(Value::Bool(text.ends_with(&**part))),
-        // A key in a path of a JSON patch (RFC 6901).
+        // Escapes a key for a JSON patch path (RFC 6901).
         ("jsonpatch.escapeKey", [Value::String(key)]) => {
             Ok(Value::from(key.replace('~', "~0").replace('/', "~1").as_str()))
         }
@@ -109,7 +109,7 @@ fn unsigned(function: &str, one: u64, other: u64) -> Result<u64, String> {
     result.ok_or_else(|| "unsigned integer overflow".to_owned())
 }
 
-/// Moments and spans of time; `None` if the values are others.
+/// Adds or subtracts timestamps and durations. Returns `None` for other operands.
 fn shifted(function: &str, one: &Value, other: &Value) -> Option<Outcome> {
     let moved = |at: &Timestamp, by: Option<SignedDuration>| by.and_then(|by| at.checked_add(by).ok());
     let result = match (function, one, other) {
@@ -153,7 +153,7 @@ fn indexed(of: &Value, index: &Value) -> Outcome {
     }
 }
 
-/// Returns the element if it is there; an optional list or map may be missing itself.
+/// Returns the element as an optional value. The list or map can itself be an optional.
 fn found(of: &Value, index: &Value) -> Value {
     let of = match of {
         Value::Optional(None) => return Value::Optional(None),
@@ -200,7 +200,7 @@ fn converted(to: &str, value: &Value) -> Outcome {
         ("double", Value::Int(_) | Value::Uint(_)) => value.as_double().map(Value::Double),
         ("bytes", Value::String(text)) => Some(Value::Bytes(text.as_bytes().into())),
         ("duration", Value::String(text)) => time::duration(text).map(Value::Duration),
-        // It has an overload, and fails all the same.
+        // This overload exists in cel-go, but always fails.
         ("duration", Value::Int(_)) => None,
         ("timestamp", Value::String(text)) => time::timestamp(text).map(Value::Timestamp),
         ("timestamp", Value::Int(second)) => Timestamp::from_second(*second).ok().map(Value::Timestamp),
@@ -218,7 +218,7 @@ fn below_zero() -> String {
     "unsigned integer overflow".to_owned()
 }
 
-/// Returns a value as a text.
+/// Converts a value to a string.
 pub fn text(value: &Value) -> Result<String, String> {
     Ok(match value {
         Value::String(text) => text.as_ref().to_owned(),
@@ -235,7 +235,7 @@ pub fn text(value: &Value) -> Result<String, String> {
     })
 }
 
-/// The functions of optional values; `None` for another function.
+/// Calls a function on optional values, or returns `None` for any other function.
 fn optional(function: &str, args: &[Value]) -> Option<Outcome> {
     let some = |value: &Value| Value::Optional(Some(Arc::new(value.clone())));
     Some(Ok(match (function, args) {

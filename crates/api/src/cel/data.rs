@@ -1,4 +1,5 @@
-//! Data of a schema as values, and what its lists mean by equal and by plus.
+//! Converts JSON data with a schema to CEL values, and implements equality and concatenation for Kubernetes' list
+//! types.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -13,7 +14,7 @@ use crate::cel::types::{Declaration, ListKind, Shape};
 use crate::cel::value::{Key, Value, whole};
 
 impl Declaration {
-    /// Returns data as expressions see it. Fields that are null or not declared are not there (Kubernetes).
+    /// Converts JSON data to a CEL value. As in Kubernetes, null and undeclared fields are omitted.
     #[must_use]
     pub fn value(&self, data: &Json) -> Value {
         match (&self.shape, data) {
@@ -40,12 +41,12 @@ impl Declaration {
             }
             (shape, Json::String(text)) => text_value(shape, text),
             (_, Json::Bool(value)) => Value::Bool(*value),
-            // The schema refuses what does not have its declared form.
+            // Schema validation rejects data that does not have its declared type.
             _ => Value::Null,
         }
     }
 
-    /// Whether two values of this declaration are equal: a set has no order, and neither have elements with keys.
+    /// Returns whether two values of this type are equal. The order of elements is ignored in `set` and `map` lists.
     pub(crate) fn equal(&self, one: &Value, other: &Value) -> bool {
         match (&self.shape, one, other) {
             (Shape::List(element, kind), Value::List(one), Value::List(other)) if one.len() == other.len() => {
@@ -63,8 +64,8 @@ impl Declaration {
         }
     }
 
-    /// Adds the elements of a second list. One that is in a set already is not added, and one with the same keys takes
-    /// the place of the old one (Kubernetes).
+    /// Concatenates two lists. As in Kubernetes, a `set` list skips duplicates, and in a `map` list an element replaces
+    /// the existing element with the same keys.
     pub(crate) fn plus(&self, one: &[Value], other: &[Value]) -> Vec<Value> {
         let kind = if let Shape::List(_, kind) = &self.shape { kind } else { &ListKind::Atomic };
         if *kind == ListKind::Atomic {
@@ -109,7 +110,7 @@ fn same_entries<'a>(
         })
 }
 
-/// The elements of a list in an order of their own, if they have none.
+/// Returns the elements of a list, sorted by identity if the list type is unordered.
 fn ordered<'a>(items: &'a [Value], kind: &ListKind) -> Vec<&'a Value> {
     let mut items: Vec<&Value> = items.iter().collect();
     if *kind != ListKind::Atomic {
@@ -118,7 +119,7 @@ fn ordered<'a>(items: &'a [Value], kind: &ListKind) -> Vec<&'a Value> {
     items
 }
 
-/// A value with a place among all others.
+/// A value with a total order.
 #[derive(Clone)]
 struct Ordered(Value);
 
@@ -142,7 +143,7 @@ impl Ord for Ordered {
     }
 }
 
-/// Returns the part of an element that tells it from others.
+/// Returns the values that identify an element within its list.
 fn identity(item: &Value, kind: &ListKind) -> Vec<Ordered> {
     match (kind, item) {
         (ListKind::Map(keys), Value::Map(fields)) => {

@@ -1,10 +1,10 @@
-//! What `==` says of two values. The types that Kubernetes adds are only compared with themselves.
+//! The `==` operator. A Kubernetes library type can only be compared with the same type.
 
 use crate::cel::value::Value;
 
-/// Whether two values are equal. `None`: the comparison is an error.
+/// Returns whether two values are equal, or `None` if they cannot be compared.
 pub fn equal(one: &Value, other: &Value) -> Option<bool> {
-    // Inside of lists and maps, an error does not make a difference.
+    // Inside lists and maps, elements that cannot be compared do not make the values unequal.
     let may_equal = |(one, other): (&Value, &Value)| equal(one, other) != Some(false);
     match (one, other) {
         (Value::Library(one), Value::Library(other)) => one.equal(other),

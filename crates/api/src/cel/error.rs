@@ -1,8 +1,8 @@
-//! Problems of an expression, printed as cel-go prints them.
+//! Compile errors, formatted as cel-go formats them.
 
 use std::fmt::Write;
 
-/// A problem and its place, in characters from the beginning.
+/// A compile error and its character offset.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Problem {
     pub at: usize,
@@ -19,10 +19,10 @@ impl Problem {
     }
 }
 
-/// The most problems that are shown of an expression. More would be larger than it.
+/// Maximum number of problems to report. Each repeats its source line, so more would dwarf the expression.
 pub const MAX_SHOWN: usize = 16;
 
-/// Prints problems in their order, each with its line and a mark.
+/// Formats problems in source order, each with its source line and a position marker.
 pub fn display(text: &str, mut problems: Vec<Problem>) -> String {
     problems.sort_by_key(|problem| problem.at);
     problems.dedup();

@@ -1,7 +1,7 @@
-//! Estimates the most that an expression may cost, from the limits that the schema declares.
+//! Estimates the maximum cost of an expression from the size limits in the schema.
 //!
-//! This follows cel-go's estimate step by step, also where it is odd: by its result, Kubernetes accepts a rule or refuses
-//! it.
+//! This follows cel-go's estimator exactly, including its quirks, because Kubernetes accepts or rejects a rule based on
+//! the result.
 
 use std::sync::Arc;
 
@@ -17,22 +17,22 @@ const NEW_OBJECT: Range = Range::of(40);
 const ONE: Range = Range::of(1);
 const NOTHING: Range = Range::of(0);
 
-/// Returns the most that an expression may cost, if `self` has this declaration.
+/// Returns the maximum cost of an expression. `root` is the declaration of the variable `self`.
 pub fn most(expr: &Checked, root: &Arc<Declaration>) -> u64 {
     Estimator { root, locals: Vec::new() }.estimate(expr).cost.most
 }
 
-/// The declared data that an expression leads to.
+/// The part of the schema that an expression refers to.
 #[derive(Clone)]
 enum Place<'a> {
-    /// It leads to none.
+    /// The expression does not refer to schema data.
     None,
-    /// It leads to data without a declaration.
+    /// The expression refers to data without a declaration.
     Unknown,
     At(&'a Declaration),
 }
 
-/// The sizes of the keys and the values of a list or a map that an expression makes.
+/// The sizes of the keys and values of a list or map that an expression builds.
 #[derive(Clone, Copy)]
 struct Entry {
     key: Range,
@@ -56,7 +56,7 @@ struct Local<'a> {
     name: &'a str,
     place: Place<'a>,
     size: Option<Range>,
-    /// That of the value of `cel.bind`.
+    /// The entry sizes of a value bound with `cel.bind`.
     entry: Option<Entry>,
 }
 
@@ -65,11 +65,12 @@ struct Estimator<'a> {
     locals: Vec<Local<'a>>,
 }
 
-/// A key of a declared map.
+/// The declaration of a map key.
 static KEY: Declaration = Declaration { shape: Shape::String, most: 0, least_bytes: 2 };
 
 impl<'a> Estimator<'a> {
-    /// Whatever follows data that no variable leads to is looked up from the root (cel-go drops the first name).
+    /// Follows one step from `path`. A step from an expression without a path starts at the root, because cel-go drops
+    /// the first path element.
     fn beyond(&self, place: &Place<'a>, step: impl FnOnce(&'a Declaration) -> Option<&'a Declaration>) -> Place<'a> {
         match place {
             Place::None => Place::At(self.root),
@@ -81,7 +82,7 @@ impl<'a> Estimator<'a> {
     fn estimate(&mut self, expr: &'a Checked) -> Estimate<'a> {
         let mut found = match &expr.node {
             Typed::Literal(literal) => Estimate { size: Some(Range::of(size_of(literal))), ..Estimate::of(NOTHING) },
-            // cel-go takes the name for a variable of its own.
+            // cel-go treats a type name as a variable.
             Typed::TypeName(_) => Estimate { place: Place::At(self.root), ..Estimate::of(ONE) },
             Typed::Ident(name) => self.ident(name),
             Typed::Has { operand, .. } => Estimate::of(self.estimate(operand).cost),
@@ -261,7 +262,7 @@ impl<'a> Estimator<'a> {
         }));
     }
 
-    /// cel-go writes `cel.bind` as a loop over an empty list, and takes its price too.
+    /// Estimates `cel.bind`. cel-go expands it to a comprehension over an empty list, and charges for that list too.
     fn bind(&mut self, of: Estimate<'a>, name: &'a str, body: &'a Checked) -> Estimate<'a> {
         self.locals.push(Local { name, place: of.place, size: of.size, entry: of.entry });
         let body = self.estimate(body);
@@ -269,7 +270,7 @@ impl<'a> Estimator<'a> {
         Estimate { size: body.size, entry: body.entry, ..Estimate::of(NEW_LIST.plus(of.cost).plus(body.cost)) }
     }
 
-    /// `x.sortBy(v, e)` is `cel.bind(y, x, y.@sortByAssociatedKeys(y.map(v, e)))`.
+    /// Estimates `x.sortBy(v, e)`, which expands to `cel.bind(y, x, y.@sortByAssociatedKeys(y.map(v, e)))`.
     fn sorted(
         &mut self,
         range: &'a Checked,
@@ -297,7 +298,8 @@ impl<'a> Estimator<'a> {
         Estimate { size: plain.size, ..Estimate::of(NEW_LIST.plus(of.cost).plus(ONE).plus(map).plus(price)) }
     }
 
-    /// `x.optMap(v, e)` is `x.hasValue() ? optional.of(e with v = x.value()) : optional.none()`.
+    /// Estimates `x.optMap(v, e)`, which expands to `x.hasValue() ? optional.of(e with v = x.value()) :
+    /// optional.none()`.
     fn optional(
         &mut self,
         kind: MacroKind,
@@ -325,7 +327,7 @@ fn size_of_element(range: &Checked, element: &Local<'_>) -> Option<Range> {
     }
 }
 
-/// The costs of a loop: before it, for each round, and after it.
+/// The costs of a comprehension: its initialization, each iteration, and its result.
 struct Steps {
     start: Range,
     each: Range,
@@ -333,7 +335,7 @@ struct Steps {
 }
 
 impl Steps {
-    /// CEL writes a macro as a loop with an accumulator; these are the costs of its parts.
+    /// Returns the costs of the comprehension that a macro expands to.
     fn of(kind: MacroKind, body: Range, filter: Option<Range>) -> Self {
         let filtered = |step: Range| filter.map_or(step, |filter| filter.plus(step.or(ONE)));
         let (start, each, end) = match kind {

@@ -1,5 +1,7 @@
-//! Evaluates expressions, and counts what it costs, as cel-go does (`interpreter/runtimecost.go`): `reading` has names,
-//! fields and conditions, `loops` the macros, `calls` the functions.
+//! Evaluates expressions and tracks their cost as cel-go does (`interpreter/runtimecost.go`).
+//!
+//! `attributes` handles identifiers, field selection and conditionals, `loops` handles macros, and `calls` handles
+//! functions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,14 +24,14 @@ pub type Outcome = Result<Value, Failure>;
 pub const NEW_LIST: u64 = 10;
 const NEW_MAP: u64 = 30;
 const NEW_OBJECT: u64 = 40;
-/// How many rounds of loops there may be for each unit of the budget: some rounds are free, and yet they take time.
+/// Maximum number of loop iterations per unit of budget. Some iterations cost nothing but still take time.
 const ROUNDS: u64 = 4;
 
-/// An evaluation.
+/// The state of one evaluation.
 pub struct Evaluator<'a, 'p> {
-    /// The variables, the innermost last.
+    /// The variables in scope, innermost last.
     pub(super) scope: Vec<Local<'a>>,
-    /// The cost that the evaluation may still have.
+    /// The remaining cost budget.
     left: u64,
     rounds: u64,
     patterns: &'p mut Patterns,
@@ -95,7 +97,7 @@ impl<'a, 'p> Evaluator<'a, 'p> {
         Ok(result)
     }
 
-    /// `&&` and `||`: a term that decides does so whatever went wrong in others.
+    /// Evaluates `&&` or `||`. A term with the decisive value determines the result, even if other terms fail.
     fn logical(&mut self, terms: impl Iterator<Item = &'a Checked>, decides: bool) -> Outcome {
         let mut failure = None;
         for term in terms {
@@ -110,7 +112,7 @@ impl<'a, 'p> Evaluator<'a, 'p> {
         failure.map_or(Ok(Value::Bool(!decides)), Err)
     }
 
-    /// `or` and `orValue`: the alternative is evaluated only if there is no value. Both are free.
+    /// Evaluates `or` or `orValue`, which cost nothing. The alternative is evaluated only if the optional is empty.
     fn alternative(&mut self, function: &str, of: &'a Checked, other: &'a Checked) -> Outcome {
         match self.eval(of)? {
             Value::Optional(None) => self.eval(other),
@@ -149,7 +151,7 @@ pub fn error(message: &str) -> Failure {
     Failure::Error(message.to_owned())
 }
 
-/// Returns an element or a value; one that is optional and missing is left out.
+/// Unwraps an optional list element or map value. Returns `None` if the element must be omitted.
 fn present(value: Value, is_optional: bool) -> Option<Value> {
     match value {
         Value::Optional(inner) if is_optional => inner.map(|inner| inner.as_ref().clone()),

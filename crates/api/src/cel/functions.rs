@@ -1,4 +1,4 @@
-//! The functions that rules may call, with their overloads: CEL's own, and the libraries that Kubernetes adds
+//! The functions that rules can call, with their overloads: the standard CEL functions and the Kubernetes libraries
 //! (`k8s.io/apiserver/pkg/cel/environment`, as of 1.36).
 
 use std::collections::BTreeMap;
@@ -6,16 +6,16 @@ use std::sync::LazyLock;
 
 use crate::cel::types::Type;
 
-/// One way to call a function.
+/// One signature of a function.
 #[derive(Debug, Clone)]
 pub struct Overload {
-    /// The form that the table gives it, by which costs are told apart.
+    /// The signature as written in the table. Cost calculations use it to identify the overload.
     pub text: &'static str,
-    /// Whether the first argument stands before the name: `x.f()`.
+    /// Whether the overload is a method, as in `x.f()`.
     pub is_member: bool,
-    /// The types of the arguments. A variable stands for any one type.
+    /// The argument types. A type variable matches any single type.
     pub args: Vec<Type>,
-    /// The type of the value.
+    /// The result type.
     pub result: Type,
 }
 
@@ -25,7 +25,7 @@ pub fn find(name: &str) -> Option<&'static [Overload]> {
     TABLE.get(name).map(Vec::as_slice)
 }
 
-/// The types of libraries, as the table and as errors name them.
+/// The library types: each type's name in the table, and its name in error messages.
 pub const LIBRARY: [(&str, &str); 12] = [
     ("Quantity", "kubernetes.Quantity"),
     ("URL", "kubernetes.URL"),
@@ -41,7 +41,7 @@ pub const LIBRARY: [(&str, &str); 12] = [
     ("Decision", "kubernetes.authorization.Decision"),
 ];
 
-/// Types that compare with each other, and in which lists are sorted.
+/// The types that can be ordered and sorted.
 const COMPARABLE: [&str; 8] = ["int", "uint", "double", "bool", "duration", "timestamp", "string", "bytes"];
 
 fn table() -> BTreeMap<&'static str, Vec<Overload>> {
@@ -111,15 +111,15 @@ fn table() -> BTreeMap<&'static str, Vec<Overload>> {
     table
 }
 
-/// The table is made once in a process and kept.
+/// Leaks a signature. The table is built only once per process.
 fn kept(text: String) -> &'static str {
     Box::leak(text.into_boxed_str())
 }
 
-/// Names with a dot that belong to no value.
+/// Function namespaces. A dot after one of these names does not start a method call.
 const SPACES: [&str; 7] = ["sets", "optional", "lists", "strings", "format", "ip", "jsonpatch"];
 
-/// Parses a line: `name(args) -> result` or `target.name(args) -> result`.
+/// Parses a signature: `name(args) -> result` or `target.name(args) -> result`.
 fn parse(text: &'static str) -> Option<(&'static str, Overload)> {
     let (left, result) = text.split_once(" -> ")?;
     let (name, args) = left.split_once('(')?;
@@ -173,7 +173,7 @@ fn of(text: &'static str) -> Type {
     }
 }
 
-/// The functions, each overload in a line.
+/// The function signatures, one overload per line.
 const FUNCTIONS: &str = "
 jsonpatch.escapeKey(string) -> string
 _?_:_(bool, A, A) -> A

@@ -1,8 +1,8 @@
-//! Texts and numbers as Go prints them: errors quote what they are about, and `string(1e6)` is `1e+06`.
+//! Formats strings and numbers as Go does. Error messages quote their inputs, and `string(1e6)` is `1e+06`.
 
 use std::fmt::Write;
 
-/// Quotes a text as Go's `%q` does. Bytes that are no text are written in hexadecimal.
+/// Quotes a string like Go's `%q`. Invalid UTF-8 is escaped in hexadecimal.
 pub fn quoted(text: impl AsRef<[u8]>) -> String {
     let mut quoted = "\"".to_owned();
     for chunk in text.as_ref().utf8_chunks() {
@@ -32,14 +32,14 @@ fn push_escaped(text: &mut String, c: char) {
     };
 }
 
-/// Whether a character is a letter, a mark, a number, punctuation, a symbol or a space. Rust escapes all others too, and
-/// a mark only at the beginning of a text.
+/// Returns whether a character is a letter, mark, number, punctuation, symbol or space. Rust's `escape_debug` escapes
+/// all other characters, and escapes a mark only at the start of a string.
 fn is_printable(c: char) -> bool {
     if c.is_ascii() { (' '..='~').contains(&c) } else { format!("a{c}").escape_debug().count() == 2 }
 }
 
-/// Writes a number as Go's `%g` does: with as many digits as tell it from others, and with an exponent if it is very small or
-/// has more than six digits before the point.
+/// Formats a number like Go's `%g`: with the shortest digits that round-trip, and with an exponent if the number is
+/// very small or has more than six integer digits.
 pub fn number(value: f64) -> String {
     if !value.is_finite() {
         let name = if value.is_nan() {

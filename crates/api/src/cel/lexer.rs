@@ -1,9 +1,9 @@
-//! Cuts a text into tokens.
+//! Splits source text into tokens.
 
 use crate::cel::ast::Literal;
 use crate::cel::error::Problem;
 
-/// A token and its position, in characters from the beginning.
+/// A token and its character offset.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Token {
     pub at: usize,
@@ -14,19 +14,19 @@ pub struct Token {
 pub enum TokenKind {
     Literal(Literal),
     Ident(String),
-    /// A name in backquotes, which may be that of a field only.
+    /// A name in backquotes, which is valid only as a field name.
     Quoted(String),
     Symbol(&'static str),
     End,
 }
 
-/// The symbols; a longer one comes before its beginnings.
+/// The operators and punctuation. A longer symbol must precede its prefixes.
 const SYMBOLS: [&str; 28] = [
     "&&", "||", "==", "!=", "<=", ">=", ".?", "[?", "<", ">", "+", "-", "*", "/", "%", "!", "(", ")", "[", "]", "{",
     "}", ".", ",", ":", "?", "=", "|",
 ];
 
-/// Cuts a text into tokens; the last is [`TokenKind::End`].
+/// Splits source text into tokens. The last token is [`TokenKind::End`].
 pub fn tokens(text: &str) -> Result<Vec<Token>, Problem> {
     let chars: Vec<char> = text.chars().collect();
     let mut lexer = Lexer { chars, at: 0 };
@@ -102,7 +102,7 @@ impl Lexer {
         }
     }
 
-    /// Returns the length of what comes before the quotes of a string: `r`, `b` or both.
+    /// Returns the length of a string literal's prefix (`r`, `b` or both), or `None` if no string literal starts here.
     fn string_prefix(&self) -> Option<usize> {
         let is_quote = |ahead| matches!(self.peek(ahead), Some('"' | '\''));
         let is_prefix = |ahead| matches!(self.peek(ahead), Some('r' | 'R' | 'b' | 'B'));
@@ -145,7 +145,7 @@ impl Lexer {
         }))
     }
 
-    /// Reads a backslash and what follows. In bytes, a number is that of a byte.
+    /// Reads an escape sequence. In a bytes literal, a numeric escape denotes a byte instead of a code point.
     fn escape(&mut self, is_bytes: bool, into: &mut Vec<u8>) -> Result<(), Problem> {
         let start = self.at;
         let wrong = || Problem::syntax(start, "invalid escape sequence".to_owned());
@@ -214,7 +214,8 @@ impl Lexer {
         Ok(TokenKind::Literal(Literal::Double(value)))
     }
 
-    /// An integer. That of the smallest `int` is one too large before its sign is read: the parser sees to it.
+    /// Parses an integer literal. The magnitude of `i64::MIN` is out of range without its sign, so the parser checks
+    /// that the sign is present.
     fn whole(&mut self, start: usize, digits: &str, radix: u32) -> Result<TokenKind, Problem> {
         let value = u64::from_str_radix(digits, radix);
         if matches!(self.peek(0), Some('u' | 'U')) {

@@ -1,4 +1,5 @@
-//! Checks the patterns, durations, times and formats that stand in an expression, as Kubernetes does before any evaluation.
+//! Validates the literal regular expressions, durations, timestamps and format strings in an expression at compile
+//! time, as Kubernetes does.
 
 use crate::cel::ast::Literal;
 use crate::cel::error::{MAX_SHOWN, Problem};
@@ -8,7 +9,7 @@ use crate::cel::types::Type;
 use crate::cel::{library, time};
 use crate::go_regex;
 
-/// Returns what is wrong with the literals of an expression.
+/// Returns the problems with the literals of an expression.
 pub fn problems(of: &Checked) -> Vec<Problem> {
     let mut found = mixed(of);
     found.extend(wrong(of));
@@ -20,12 +21,13 @@ fn wrong(of: &Checked) -> Vec<Problem> {
     own.into_iter().chain(of.below().into_iter().flat_map(wrong)).collect()
 }
 
-/// The elements of a list have one type, and so have the keys and the values of a map, unless they are for `format`.
+/// Checks that the elements of each list, and the keys and values of each map, have a single type. Arguments of
+/// `format` are exempt.
 fn mixed(of: &Checked) -> Vec<Problem> {
     let own = match &of.node {
         Typed::Call { function, .. } if function == "format" => return Vec::new(),
         Typed::List(items) => others(items.iter().map(|(item, is_optional)| (item, *is_optional))).take(1).collect(),
-        // An object of a named type is no such map.
+        // Objects of a named type are exempt.
         Typed::Map(entries) if matches!(of.kind, Type::Map(..)) => {
             let keys = others(entries.iter().map(|(key, ..)| (key, false)));
             let values = others(entries.iter().map(|(_, value, is_optional)| (value, *is_optional)));
@@ -36,7 +38,7 @@ fn mixed(of: &Checked) -> Vec<Problem> {
     own.into_iter().chain(of.below().into_iter().flat_map(mixed)).collect()
 }
 
-/// Returns a problem for each part that has not the type of the first one.
+/// Returns a problem for each element whose type differs from that of the first element.
 fn others<'a>(parts: impl Iterator<Item = (&'a Checked, bool)>) -> impl Iterator<Item = Problem> {
     let kind = |(part, is_optional): (&'a Checked, bool)| {
         (part.at, if is_optional { part.kind.unwrapped().0 } else { &part.kind })

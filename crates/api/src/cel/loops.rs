@@ -1,4 +1,4 @@
-//! Evaluates macros: loops over lists and maps, and names for values.
+//! Evaluates macros: comprehensions over lists and maps, optional operations, and `cel.bind`.
 
 use std::sync::Arc;
 
@@ -11,13 +11,14 @@ use crate::cel::typed::Checked;
 use crate::cel::value::Value;
 use crate::cel::{Failure, NO_OVERLOAD, calls, library};
 
-/// The prices of a loop. cel-go writes a macro as a loop with an accumulator, which is read and changed in each round.
+/// The costs of a comprehension. cel-go expands a macro to a loop that reads and updates an accumulator in each
+/// iteration.
 struct Prices {
-    /// Of looking whether the result is certain, before each round.
+    /// The cost of checking the loop condition before each iteration.
     look: u64,
-    /// Of a round that no filter leaves out.
+    /// The cost of an iteration that the filter does not skip.
     round: u64,
-    /// Of a round whose condition holds.
+    /// The additional cost of an iteration whose body is true.
     hit: u64,
     end: u64,
 }
@@ -36,7 +37,7 @@ impl Prices {
             // `cel.@mapInsert(accu, key, body)`, or without the key.
             MacroKind::TransformMap => (0, 3, 0, 1),
             MacroKind::TransformMapEntry => (0, 2, 0, 1),
-            // `accu + [body]`; a list of constants is free.
+            // `accu + [body]`. A constant list costs nothing.
             _ if is_constant(body) => (0, 2, 0, 1),
             _ => (0, NEW_LIST.saturating_add(2), 0, 1),
         };
@@ -64,7 +65,7 @@ impl<'a> Evaluator<'a, '_> {
         }
     }
 
-    /// Evaluates an expression with one more variable.
+    /// Evaluates an expression with an additional variable in scope.
     fn within(&mut self, variable: Local<'a>, body: &'a Checked) -> Outcome {
         self.scope.push(variable);
         let result = self.eval(body);
@@ -96,7 +97,7 @@ impl<'a> Evaluator<'a, '_> {
                 Err(Failure::OutOfBudget) => return Err(Failure::OutOfBudget),
                 found => {
                     if result.add(found.map(Option::unwrap_or_default), first)? == Next::Stop {
-                        // The next round begins with a look, and ends there.
+                        // cel-go checks the loop condition once more before it stops.
                         self.spend(if rounds.next().is_some() { prices.look } else { 0 })?;
                         break;
                     }
@@ -107,7 +108,7 @@ impl<'a> Evaluator<'a, '_> {
         result.end()
     }
 
-    /// Evaluates the body, unless the filter leaves the element out.
+    /// Evaluates the body for one element, unless the filter skips the element.
     fn round(
         &mut self,
         prices: &Prices,
@@ -127,8 +128,8 @@ impl<'a> Evaluator<'a, '_> {
         Ok(Some(found))
     }
 
-    /// `x.optMap(v, e)` is `x.hasValue() ? optional.of(e with v = x.value()) : optional.none()`: whoever uses `v` pays for
-    /// `x` again.
+    /// Evaluates `x.optMap(v, e)`, which expands to `x.hasValue() ? optional.of(e with v = x.value()) :
+    /// optional.none()`. The first use of `v` is therefore charged for `x` again.
     fn optional(&mut self, kind: MacroKind, range: &'a Checked, name: &'a str, body: &'a Checked) -> Outcome {
         let before = self.left();
         let Value::Optional(inner) = self.eval(range)? else { return Err(error(NO_OVERLOAD)) };
@@ -146,10 +147,10 @@ impl<'a> Evaluator<'a, '_> {
         Ok(Value::Optional(Some(Arc::new(result))))
     }
 
-    /// `x.sortBy(v, e)` sorts `x` by `x.map(v, e)`.
+    /// Evaluates `x.sortBy(v, e)`, which sorts `x` by `x.map(v, e)`.
     fn sorted(&mut self, range: &'a Checked, variables: &'a [String], key: &'a Checked) -> Outcome {
         let range = self.eval(range)?;
-        // The list is named, and read twice.
+        // The list is bound to a variable and read twice.
         self.spend(2)?;
         let keys = self.fold(MacroKind::Map, range.clone(), variables, None, key)?;
         let (Value::List(items), Value::List(keys)) = (&range, &keys) else { return Err(error(NO_OVERLOAD)) };
@@ -158,7 +159,7 @@ impl<'a> Evaluator<'a, '_> {
     }
 }
 
-/// The values of the variables in each round.
+/// Returns the values of the loop variables for each iteration.
 fn rounds(range: Value, variables: usize) -> Result<Vec<Vec<Value>>, Failure> {
     Ok(match range {
         Value::List(items) if variables == 2 => {
@@ -188,9 +189,9 @@ mod tests {
         Program::compile(expression, variables).unwrap().eval(values, 1_000_000)
     }
 
-    /// The sums of what cel-go observes in the loops that its macros become (`parser/macro.go`), where constants are free:
-    /// in `l.map(x, x)`, `l`, five times `accu + [x]` with 1 for `accu`, 10 for the list, 1 for `x` and 1 for the sum, and
-    /// the result.
+    /// The expected costs are the sums that cel-go observes in its macro expansions (`parser/macro.go`), where
+    /// constants are free. For example, `l.map(x, x)` costs 1 for `l`, 1 for the result, and five times `accu + [x]`: 1
+    /// for `accu`, 10 for the list, 1 for `x` and 1 for the addition.
     #[test]
     fn macros_cost_what_their_loops_do() {
         for (expression, cost) in [

@@ -1,16 +1,17 @@
-//! Makes expressions of others: calls, selections and macros, bounded in depth.
+//! Constructors for syntax tree nodes (calls, selections and macros) that enforce the depth limit.
 
 use crate::cel::ast::{Call, Expr, Literal, Macro, MacroKind, Node, Select};
 use crate::cel::error::Problem;
 
-/// How deep an expression may nest. cel-go allows 250; no rule of any operator that was looked at has more than 40.
+/// Maximum nesting depth of an expression. cel-go allows 250, but no rule in the operators that were surveyed exceeds
+/// 40.
 pub(super) const MAX_DEPTH: usize = 120;
 
 pub(super) fn too_deep(at: usize) -> Problem {
     Problem::new(at, format!("expression recursion limit exceeded: {MAX_DEPTH}"))
 }
 
-/// Makes an expression over others that nest this deep.
+/// Builds an expression whose deepest child has depth `child_depth`.
 pub(super) fn node(at: usize, below: usize, node: Node) -> Result<Expr, Problem> {
     let depth = below.saturating_add(1);
     if depth > MAX_DEPTH {
@@ -27,7 +28,7 @@ pub(super) fn call(at: usize, function: &str, args: Vec<Expr>) -> Result<Expr, P
     node(at, depth_of(&args), Node::Call(Call { target: None, function: function.to_owned(), args }))
 }
 
-/// Joins two operands. Terms of one `&&` or `||` stand side by side, however many they are.
+/// Builds a binary operation. A chain of `&&` or `||` is flattened into one call, so its length does not add depth.
 pub(super) fn join(at: usize, name: &str, left: Expr, right: Expr) -> Result<Expr, Problem> {
     match left.node {
         Node::Call(Call { target: None, function, mut args })
@@ -65,9 +66,9 @@ pub(super) fn has(at: usize, mut args: Vec<Expr>) -> Result<Expr, Problem> {
     }
 }
 
-/// Expands a call that is a macro.
+/// Expands a call if it is a macro.
 pub(super) fn expand(at: usize, name: &str, target: &Expr, args: &[Expr]) -> Result<Option<Expr>, Problem> {
-    // The last argument is the body, the others are one or two variables and perhaps a filter.
+    // The last argument is the body. The others are one or two variables and an optional filter.
     let names = args.iter().take_while(|arg| matches!(arg.node, Node::Ident(_))).count();
     let Some((kind, variables)) = shape(name, args.len(), names) else { return Ok(None) };
     let name_of = |arg: &Expr| match &arg.node {
@@ -98,14 +99,14 @@ pub(super) fn expand(at: usize, name: &str, target: &Expr, args: &[Expr]) -> Res
     node(at, depth, Node::Macro(Box::new(expanded))).map(Some)
 }
 
-/// Returns the macro of a call and the number of its variables. With three arguments, `map` has one variable and a
-/// filter, and the others have two variables.
+/// Returns the macro that a call invokes and its number of variables. With three arguments, `map` has one variable and
+/// a filter, whereas the other macros have two variables.
 fn shape(name: &str, args: usize, names: usize) -> Option<(MacroKind, usize)> {
     [1, 2].into_iter().find_map(|variables: usize| {
         let (kind, may_filter) = MacroKind::named(name, variables)?;
         let without = variables.saturating_add(1);
         let fits = args == without || (may_filter && args == without.saturating_add(1));
-        // One that is not in names is an error of the macro with fewest variables.
+        // If a variable is not an identifier, report the error for the form with the fewest variables.
         (fits && (names >= variables || variables == 1 || args > 2)).then_some((kind, variables))
     })
 }

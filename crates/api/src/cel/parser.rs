@@ -1,14 +1,14 @@
-//! Parses an expression: precedence climbing over tokens, bounded in length and depth.
+//! A precedence-climbing parser with limits on length and depth.
 
 use crate::cel::ast::{Call, Element, Entry, Expr, Literal, Message, Node};
 use crate::cel::error::Problem;
 use crate::cel::lexer::{Token, TokenKind, tokens};
 use crate::cel::nodes::{MAX_DEPTH, call, depth_of, expand, has, join, negative, node, select, too_deep};
 
-/// The longest expression, in characters (cel-go's own limit).
+/// Maximum length of an expression in characters, as in cel-go.
 const MAX_LENGTH: usize = 100_000;
 
-/// Names that no variable may have: words of languages like CEL.
+/// Reserved words, which cannot be used as identifiers.
 pub const RESERVED: [&str; 16] = [
     "as",
     "break",
@@ -28,11 +28,11 @@ pub const RESERVED: [&str; 16] = [
     "void",
 ];
 
-/// The tokens that ANTLR's grammar of CEL expects where an expression begins.
+/// The tokens that can start an expression, as listed in errors from CEL's ANTLR grammar.
 const BEGINNINGS: &str = "{'[', '{', '(', '.', '-', '!', 'true', 'false', 'null', NUM_FLOAT, NUM_INT, NUM_UINT, STRING, \
                           BYTES, IDENTIFIER}";
 
-/// Binary operators with their precedence, the loosest first; all are left-associative.
+/// Binary operators and their precedence, lowest first. All are left-associative.
 const BINARY: [(&str, &str, u8); 14] = [
     ("||", "_||_", 1),
     ("&&", "_&&_", 2),
@@ -68,7 +68,7 @@ pub fn parse(text: &str) -> Result<Expr, Problem> {
 struct Parser {
     tokens: Vec<Token>,
     at: usize,
-    /// How many expressions are being parsed, each a part of the one before.
+    /// The current recursion depth.
     open: usize,
 }
 
@@ -87,7 +87,7 @@ impl Parser {
         matches!(self.peek().kind, TokenKind::Symbol(found) if found == symbol)
     }
 
-    /// Takes a symbol if it comes next, and returns its position.
+    /// Consumes a symbol if it is next, and returns its position.
     fn take(&mut self, symbol: &str) -> Option<usize> {
         self.is(symbol).then(|| self.next().at)
     }
@@ -120,7 +120,7 @@ impl Parser {
         let found = match self.take("?") {
             None => Ok(condition),
             Some(at) => {
-                // CEL has no condition between `?` and `:` but in parentheses.
+                // CEL allows a nested conditional between `?` and `:` only in parentheses.
                 let then = self.binary(1)?;
                 self.expect(":")?;
                 let otherwise = self.expr()?;
@@ -131,7 +131,7 @@ impl Parser {
         found
     }
 
-    /// Parses operators that bind at least as tightly as `least`.
+    /// Parses operators whose precedence is at least `min_precedence`.
     fn binary(&mut self, least: u8) -> Result<Expr, Problem> {
         let mut left = self.unary()?;
         loop {
@@ -147,7 +147,7 @@ impl Parser {
         }
     }
 
-    /// Parses `!` and `-`; two of them are none, as in cel-go.
+    /// Parses `!` and `-`. As in cel-go, pairs of the same operator cancel out.
     fn unary(&mut self) -> Result<Expr, Problem> {
         let Token { at, kind: TokenKind::Symbol(symbol @ ("!" | "-")) } = self.peek() else { return self.member() };
         let mut count = 0_usize;
@@ -193,7 +193,7 @@ impl Parser {
         }
     }
 
-    /// Parses the fields of an object after its brace.
+    /// Parses the fields of an object after its opening brace.
     fn message(&mut self, at: usize, name: String) -> Result<Expr, Problem> {
         let mut fields = Vec::new();
         while self.take("}").is_none() {
@@ -291,7 +291,7 @@ impl Parser {
         }
     }
 
-    /// Whether a minus comes right before.
+    /// Returns whether the previous token is a minus sign.
     fn is_negated(&self) -> bool {
         let before = self.at.checked_sub(1).and_then(|index| self.tokens.get(index));
         matches!(before, Some(Token { kind: TokenKind::Symbol("-"), .. }))
@@ -312,7 +312,7 @@ impl Parser {
         call(open, &name, args)
     }
 
-    /// Parses a list after its bracket, with which the mark of an optional element may have come.
+    /// Parses a list after its opening bracket. `is_optional` is set if that token was `[?`.
     fn list(&mut self, at: usize, mut is_optional: bool) -> Result<Expr, Problem> {
         let mut elements = Vec::new();
         while is_optional || self.take("]").is_none() {

@@ -1,4 +1,4 @@
-//! The regular expressions that evaluations have compiled.
+//! A cache of compiled regular expressions.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,25 +7,26 @@ use regex::Regex;
 
 use crate::go_regex;
 
-/// The most patterns that are kept for the next use. Others are compiled again, at a price.
+/// Maximum number of cached patterns. An evicted pattern is compiled and charged again.
 const MOST: usize = 64;
-/// The price of compiling a pattern, for each of its bytes. cel-go has none, but its patterns are compiled once.
+/// The cost of compiling a pattern, per byte. cel-go does not charge for this, but it compiles each pattern only once.
 const COMPILED: u64 = 10;
-/// The largest program of a pattern, in bytes.
+/// Maximum size of a compiled pattern, in bytes.
 pub const MAX_PROGRAM: usize = 1 << 20;
 
-/// The patterns that evaluations have compiled. Those of one object share them, so that each is compiled and paid once.
+/// A cache of compiled regular expressions. The evaluations for one object share it, so that each pattern is compiled
+/// and charged once.
 #[derive(Debug, Default)]
 pub struct Patterns(BTreeMap<Arc<str>, Option<Regex>>);
 
 impl Patterns {
-    /// Returns the price of a pattern: nothing if it is known.
+    /// Returns the cost of compiling a pattern, or 0 if it is cached.
     pub(super) fn price(&self, text: &str) -> u64 {
         let length = u64::try_from(text.len()).unwrap_or(u64::MAX);
         if self.0.contains_key(text) { 0 } else { length.saturating_mul(COMPILED) }
     }
 
-    /// Returns a pattern, compiled; `None` if it is none.
+    /// Returns the compiled pattern, or `None` if it is invalid.
     pub(super) fn compiled(&mut self, text: &Arc<str>) -> Option<Regex> {
         if !self.0.contains_key(text) && self.0.len() >= MOST {
             self.0.clear();

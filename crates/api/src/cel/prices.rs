@@ -1,43 +1,45 @@
-//! The cost of a call by the sizes of its arguments: Kubernetes' and cel-go's numbers, by which rules are accepted.
+//! The cost of a call as a function of its argument sizes. The numbers match Kubernetes and cel-go, because they decide
+//! which rules are accepted.
 
 use crate::cel::range::Range;
 
-/// An argument, as far as its cost goes.
+/// The properties of an argument that affect the cost of a call.
 #[derive(Debug, Clone, Copy)]
 pub struct Arg {
-    /// The characters of a text, the elements of a list or a map, 1 for other values.
+    /// The number of characters in a string or elements in a list or map, or 1 for other values.
     pub size: Range,
-    /// The size of an element of a list of texts.
+    /// The size of an element, if the argument is a list of strings or bytes.
     pub element: Option<Range>,
-    /// Whether it is a list or a map.
+    /// Whether the argument is a list or a map.
     pub is_collection: bool,
-    /// The name of its type, if Kubernetes adds it: that of quantities.
+    /// The type name, if the argument has a Kubernetes library type such as `kubernetes.Quantity`.
     pub library: Option<&'static str>,
-    /// The value of a whole number that stands in the expression.
+    /// The value, if the argument is an integer literal.
     pub literal: Option<u64>,
 }
 
-/// The cost of a call without that of its arguments, and the size of its value, if it follows from theirs.
+/// The cost of a call, excluding its arguments, and the size of its result if that can be derived from the argument
+/// sizes.
 #[derive(Debug, Clone, Copy)]
 pub struct Price {
     pub cost: Range,
     pub size: Option<Range>,
 }
 
-/// Passing over a character costs a tenth of a step.
+/// The cost of traversing one character.
 const CHARACTER: f64 = 0.1;
-/// A character of a pattern costs a quarter: it takes some four characters to say something.
+/// The cost per character of a regular expression, assuming about four characters per term.
 const PATTERN: f64 = 0.25;
 /// The base cost of a new list.
 pub const NEW_LIST: Range = Range::of(10);
-/// A check of a permission: an expression has two at most.
+/// The cost of an authorization check, which limits an expression to two checks.
 const ACCESS: Range = Range::of(350_000);
-/// A requirement of a selector takes two characters at least, and is a list and an object.
+/// The cost of one selector requirement, which has at least two characters and allocates a list and an object.
 const REQUIREMENT: f64 = 50.0;
-/// The longest pattern of a named format.
+/// The length of the longest regular expression of a named format.
 const FORMAT_PATTERN: f64 = 128.0;
 
-/// The longest text that Kubernetes allows as a format.
+/// The maximum size that Kubernetes assumes for a named format.
 const LONGEST_FORMAT: u64 = 64;
 
 const ONE: Range = Range::of(1);
@@ -50,12 +52,12 @@ fn text(size: Range, factor: f64) -> Price {
     Price { cost: size.scaled(factor), size: Some(size) }
 }
 
-/// A call that makes a list of this size.
+/// Returns the cost of a call that builds a list of this size.
 fn list(size: Range, factor: f64) -> Price {
     Price { cost: size.scaled(factor).plus(ONE).plus(NEW_LIST), size: Some(size) }
 }
 
-/// Returns the price of a call. The first argument of a member call is its target.
+/// Returns the cost of a call. The first argument of a method call is its receiver.
 pub fn price(function: &str, overload: &str, args: &[Arg]) -> Price {
     let unknown = Arg { size: Range::UNKNOWN, element: None, is_collection: false, library: None, literal: None };
     let arg = |index: usize| args.get(index).copied().unwrap_or(unknown);
@@ -91,7 +93,7 @@ pub fn price(function: &str, overload: &str, args: &[Arg]) -> Price {
         "sets.equivalent" => cost(size(0).times(size(1)).scaled(2.0).plus(ONE)),
         "slice" => {
             let end = arg(2).literal.unwrap_or(size(0).most);
-            // Kubernetes subtracts without a check, and refuses `slice(2, 1)` for its price.
+            // Kubernetes subtracts without an overflow check, so it rejects `slice(2, 1)` as too expensive.
             list(Range::of(end.wrapping_sub(arg(1).literal.unwrap_or(0))), 1.0)
         }
         "lists.range" => list(Range::of(arg(0).literal.unwrap_or(u64::MAX)), 1.0),
@@ -105,7 +107,7 @@ pub fn price(function: &str, overload: &str, args: &[Arg]) -> Price {
     }
 }
 
-/// How many times `flatten` passes over its list.
+/// Returns how many times `flatten` traverses its list.
 #[expect(clippy::cast_precision_loss, reason = "as cel-go does")]
 fn depth(literal: Option<u64>) -> f64 {
     literal.unwrap_or(u64::MAX) as f64
@@ -132,7 +134,7 @@ fn price_of_core(function: &str, overload: &str, first: Range, second: Range) ->
     }
 }
 
-/// Comparing ends at the end of the shorter value.
+/// Returns the cost of a comparison, which stops at the end of the shorter value.
 fn shorter(one: Range, other: Range) -> Range {
     let most = one.most.min(other.most);
     Range { least: u64::from(most > 0), most }.scaled(CHARACTER)
@@ -157,7 +159,8 @@ fn joined(args: &[Arg]) -> Range {
     args.get(1).map_or(texts, |separator| texts.plus(separator.size.times(between)))
 }
 
-/// Addresses have 4 or 16 bytes, and are compared twice; a text is read first.
+/// Returns the cost of a containment check. An address has 4 or 16 bytes and is compared twice, and a string argument
+/// is parsed first.
 fn contained(function: &str, overload: &str, other: Range) -> Range {
     let address = Range { least: 4, most: 16 };
     let mut cost = address.plus(address).scaled(CHARACTER);
@@ -167,7 +170,7 @@ fn contained(function: &str, overload: &str, other: Range) -> Range {
     if overload.contains("(string)") { cost.plus(other.scaled(CHARACTER)) } else { cost }
 }
 
-/// Returns the size of a text after a replacement: the longest has the longest new texts in place of the shortest old ones.
+/// Returns the size of a string after `replace`. The maximum assumes the longest replacement for the shortest match.
 fn replaced(text: Range, old: Range, new: Range) -> Range {
     let longest = if old.least == 0 {
         text.most.saturating_add(1).saturating_mul(new.most).saturating_add(text.most)

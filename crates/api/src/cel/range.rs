@@ -1,6 +1,6 @@
-//! Bounds of sizes and costs, in cel-go's units: a unit is a step that takes some 50 ns.
+//! Ranges of sizes and costs. Costs are in cel-go's units, where one unit takes about 50 ns.
 
-/// The least and the most that something may be.
+/// An inclusive lower and upper bound.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Range {
     pub least: u64,
@@ -26,12 +26,12 @@ impl Range {
         Self { least: self.least.saturating_mul(other.least), most: self.most.saturating_mul(other.most) }
     }
 
-    /// Multiplies by a factor, rounded up.
+    /// Multiplies both bounds by a factor, rounding up.
     pub fn scaled(self, factor: f64) -> Self {
         Self { least: scaled(self.least, factor), most: scaled(self.most, factor) }
     }
 
-    /// Returns the bounds of something that is one or the other.
+    /// Returns the smallest range that contains both ranges.
     pub fn or(self, other: Self) -> Self {
         Self { least: self.least.min(other.least), most: self.most.max(other.most) }
     }
@@ -41,7 +41,7 @@ impl Range {
     clippy::cast_precision_loss,
     clippy::cast_possible_truncation,
     clippy::cast_sign_loss,
-    reason = "as cel-go does; a cast stops at the largest number"
+    reason = "as cel-go does; the cast saturates"
 )]
 fn scaled(value: u64, factor: f64) -> u64 {
     (value as f64 * factor).ceil() as u64

@@ -1,7 +1,7 @@
-//! Reads data: names, fields, elements, and conditions that choose among them.
+//! Evaluates attributes: identifiers, field selections, indexing, and conditionals that choose between attributes.
 //!
-//! cel-go takes `a.b[c]` for one attribute. It costs 1, and 1 for each step; as an index or as a branch of a condition it
-//! costs its steps alone. A step that an optional value spares is free.
+//! cel-go treats `a.b[c]` as one attribute, which costs 1 plus 1 for each qualifier. As an index or a conditional
+//! branch, an attribute is charged only for its qualifiers. A qualifier that an empty optional skips is free.
 
 use crate::cel::eval::{Evaluator, Outcome, error};
 use crate::cel::functions::Overload;
@@ -9,17 +9,17 @@ use crate::cel::typed::{Checked, Typed};
 use crate::cel::value::{Key, Value};
 use crate::cel::{NO_OVERLOAD, calls};
 
-/// Whether a function reads data.
+/// Returns whether a function is evaluated as part of an attribute.
 pub fn is_reading(function: &str) -> bool {
     matches!(function, "_[_]" | "_[?_]" | "_?_:_")
 }
 
-/// Returns the price of an attribute beside that of its steps.
+/// Returns the cost of an attribute, excluding its qualifiers.
 fn base_price(expr: &Checked) -> u64 {
     let mut of = expr;
     loop {
         of = match &of.node {
-            // Kubernetes takes back the price of a presence test.
+            // Kubernetes does not charge for a presence test.
             Typed::Has { .. } => return 0,
             Typed::Select { operand, .. } => operand.as_ref(),
             Typed::Call { function, args, .. } if is_reading(function) => match args.as_slice() {
@@ -32,14 +32,14 @@ fn base_price(expr: &Checked) -> u64 {
 }
 
 impl<'a> Evaluator<'a, '_> {
-    /// Returns what an attribute leads to.
+    /// Evaluates an attribute.
     pub(super) fn read(&mut self, expr: &'a Checked) -> Outcome {
         let found = self.reached(expr);
         self.spend(base_price(expr))?;
         found
     }
 
-    /// Returns what an attribute leads to, at the price of its steps alone, or the value of another expression.
+    /// Resolves an attribute and charges only for its qualifiers. Any other expression is evaluated normally.
     fn reached(&mut self, expr: &'a Checked) -> Outcome {
         match &expr.node {
             Typed::Ident(name) => self.variable(name),
@@ -79,7 +79,7 @@ impl<'a> Evaluator<'a, '_> {
         self.step(of, function == "_[?_]", found)
     }
 
-    /// Pays for a step, unless it is an optional one and leads to nothing.
+    /// Charges for a qualifier, unless it is optional and yields no value.
     fn step(&mut self, of: &Value, is_optional: bool, found: Outcome) -> Outcome {
         let is_sure = !is_optional && !matches!(of, Value::Optional(_));
         self.spend(u64::from(is_sure || matches!(found, Ok(Value::Optional(Some(_))))))?;
@@ -117,8 +117,8 @@ mod tests {
 
     use crate::cel::{Program, Value, Variable};
 
-    /// `Observe` of cel-go's `runtimecost.go` counts 1 for an attribute and 1 for each qualifier; `evalWatchAttr` does not
-    /// observe an attribute that is an index or a branch.
+    /// `Observe` in cel-go's `runtimecost.go` charges 1 for an attribute and 1 for each qualifier. `evalWatchAttr` does
+    /// not observe an attribute that is an index or a branch.
     #[test]
     fn reading_costs_its_steps() {
         let data = [("m", json!({"a": {"b": 1}})), ("l", json!([1, 2])), ("i", json!(1))];

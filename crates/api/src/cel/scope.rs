@@ -1,4 +1,4 @@
-//! The variables of an evaluation, the innermost last.
+//! The variables in scope during an evaluation.
 
 use crate::cel::eval::{Evaluator, Outcome, error};
 use crate::cel::typed::Checked;
@@ -10,13 +10,13 @@ pub struct Local<'a> {
     pub value: Bound<'a>,
 }
 
-/// The meaning of a variable.
+/// The value that a variable is bound to.
 pub enum Bound<'a> {
-    /// This value, or the reason why there is none.
+    /// A value, or the error from computing it.
     Known(Outcome),
-    /// This value; whoever uses it first pays for it.
+    /// A value and a cost, which is charged on first use.
     Unpaid(Value, u64),
-    /// The value that this expression has where the variable was made. It is evaluated when it is needed.
+    /// An expression that is evaluated on first use, in the scope where the variable was bound.
     Lazy(&'a Checked),
 }
 

@@ -1,34 +1,34 @@
-//! The types that variables of types have been found to stand for.
+//! Type inference state: the types that type variables are bound to.
 
 use std::sync::Arc;
 
 use crate::cel::types::Type;
 
-/// How deep types may nest, and how large one may get when its variables are replaced.
+/// The maximum depth and size of a type after its variables are substituted.
 const MAX_DEPTH: usize = 64;
 const MAX_SIZE: usize = 4096;
 
-/// The type that each variable stands for. A failed attempt can be taken back.
+/// The binding of each type variable. A failed unification is rolled back.
 #[derive(Debug, Default)]
 pub struct Substitution {
     found: Vec<Option<Type>>,
-    /// The variables that have been set, with their values before.
+    /// The undo log: each variable that was set, with its previous binding.
     changes: Vec<(usize, Option<Type>)>,
 }
 
 impl Substitution {
-    /// Returns a type that is not known yet.
+    /// Returns a new, unbound type variable.
     pub fn fresh(&mut self) -> Type {
         self.found.push(None);
         Type::Variable(self.found.len().saturating_sub(1))
     }
 
-    /// Replaces variables by what they stand for.
+    /// Replaces type variables with their bindings.
     pub fn known(&self, kind: &Type) -> Type {
         self.apply(kind, MAX_DEPTH, &mut { MAX_SIZE })
     }
 
-    /// A type that would contain itself, or grow without end, is `dyn` where it gets too large.
+    /// Substitutes recursively. A recursive or exponentially growing type becomes `dyn` where it exceeds the limits.
     fn apply(&self, kind: &Type, depth: usize, size: &mut usize) -> Type {
         let (Some(below), Some(left)) = (depth.checked_sub(1), size.checked_sub(1)) else { return Type::Dyn };
         *size = left;
@@ -44,7 +44,8 @@ impl Substitution {
         }
     }
 
-    /// Whether values of the first types can be used as the second ones. A failed attempt leaves nothing behind.
+    /// Returns whether the first type of each pair is assignable to the second, binding variables as needed. On
+    /// failure, no binding changes.
     pub fn assign(&mut self, types: &[(Type, Type)]) -> bool {
         let before = self.changes.len();
         let mut size = MAX_SIZE;
@@ -91,7 +92,7 @@ impl Substitution {
             return true;
         };
         let fits = self.fits(kind, &known, depth, size);
-        // A more general type takes the place of the one that was found first.
+        // A more general type replaces the previous binding.
         if fits && (kind.is_dyn() || matches!(known, Type::Null)) {
             self.set(variable, kind);
         }

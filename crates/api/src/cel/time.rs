@@ -1,4 +1,4 @@
-//! Spans of time, moments and their parts, as texts of Go's and of RFC 3339.
+//! Parses and formats Go durations and RFC 3339 timestamps, and extracts their components.
 
 use jiff::civil::{Date, DateTime};
 use jiff::tz::{Offset, TimeZone};
@@ -6,7 +6,7 @@ use jiff::{SignedDuration, Timestamp};
 
 use crate::cel::value::Value;
 
-/// Parses a duration of Go's: `1h30m`, `-1.5s`.
+/// Parses a Go duration, such as `1h30m` or `-1.5s`.
 pub fn duration(text: &str) -> Option<SignedDuration> {
     let digits = text.trim_start_matches(['+', '-']);
     if digits == "0" {
@@ -19,27 +19,28 @@ pub fn duration(text: &str) -> Option<SignedDuration> {
     text.parse().ok()
 }
 
-/// Parses a moment of RFC 3339.
+/// Parses an RFC 3339 timestamp.
 pub fn timestamp(text: &str) -> Option<Timestamp> {
-    // jiff knows other forms too.
+    // Reject the other formats that jiff accepts.
     let has_zone = text.ends_with(['Z', 'z']) || text.get(text.len().saturating_sub(6)..)?.starts_with(['+', '-']);
     let is_full = text.len() >= "2024-01-01T00:00:00Z".len() && text.get(10..11)?.eq_ignore_ascii_case("T");
     if has_zone && is_full { text.parse().ok() } else { None }
 }
 
-/// Parses a date: the moment of its beginning.
+/// Parses a date and returns its start in UTC.
 pub fn date(text: &str) -> Option<Timestamp> {
     let date: Date = text.parse().ok().filter(|_| text.len() == 10)?;
     TimeZone::UTC.to_timestamp(date.at(0, 0, 0, 0)).ok()
 }
 
-/// Writes a duration in seconds, as `string` does.
+/// Formats a duration in seconds, as CEL's `string` function does.
 #[must_use]
 pub fn display(duration: SignedDuration) -> String {
     format!("{}s", duration.as_secs_f64())
 }
 
-/// Returns a part of a moment or of a span: `getHours`. A zone is a name, or an offset such as `+02:00`.
+/// Implements getters such as `getHours` for a timestamp or duration. `zone` is a time zone name, or an offset such as
+/// `+02:00`.
 pub fn part(name: &str, of: &Value, zone: Option<&str>) -> Result<i64, String> {
     match of {
         Value::Duration(duration) => Ok(match name {
@@ -57,7 +58,7 @@ pub fn part(name: &str, of: &Value, zone: Option<&str>) -> Result<i64, String> {
 }
 
 fn part_of(name: &str, at: DateTime) -> i64 {
-    // Only `getDate` and the parts of a day count as people do.
+    // Months and days are zero-based, except in `getDate`.
     match name {
         "getFullYear" => at.year().into(),
         "getMonth" => i64::from(at.month()).saturating_sub(1),

@@ -1,4 +1,4 @@
-//! Expressions whose types have been checked.
+//! The syntax tree of a type-checked expression.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::cel::value::Value;
 pub struct Checked {
     pub at: usize,
     pub kind: Type,
-    /// The declaration of the data that the expression leads to.
+    /// The declaration of the schema data that the expression refers to.
     pub declaration: Option<Arc<Declaration>>,
     pub node: Typed,
 }
@@ -22,7 +22,7 @@ pub struct Checked {
 #[derive(Debug, Clone)]
 pub enum Typed {
     Literal(Literal),
-    /// A part that no variable changes, with its value.
+    /// A constant-folded expression and its value.
     Constant {
         value: Value,
         of: Box<Checked>,
@@ -40,12 +40,12 @@ pub enum Typed {
     },
     Call {
         function: String,
-        /// The overloads that fit; several where types are known only when a rule is evaluated.
+        /// The matching overloads. There are several if the argument types are known only at run time.
         overloads: Vec<&'static Overload>,
-        /// The arguments, beginning with the target of a member call.
+        /// The arguments. For a method call, the first argument is the receiver.
         args: Vec<Checked>,
     },
-    /// Elements, and whether each is left out if it has no value.
+    /// The elements, each with whether it is optional.
     List(Vec<(Checked, bool)>),
     Map(Vec<(Checked, Checked, bool)>),
     Macro {
@@ -58,12 +58,12 @@ pub enum Typed {
 }
 
 impl Checked {
-    /// An expression of which an error has been reported.
+    /// Returns a placeholder for an expression whose error has been reported.
     pub fn error(at: usize) -> Self {
         Self { at, kind: Type::Error, declaration: None, node: Typed::Literal(Literal::Null) }
     }
 
-    /// Visits the expressions right below.
+    /// Visits the direct children.
     pub fn each_below(&mut self, visit: &mut impl FnMut(&mut Self)) {
         match &mut self.node {
             Typed::Literal(_) | Typed::Ident(_) | Typed::TypeName(_) => {}
@@ -85,7 +85,7 @@ impl Checked {
         }
     }
 
-    /// Returns the reason why the conversion of a literal fails, here or below.
+    /// Returns the error of the first invalid literal conversion in this expression or its descendants.
     pub fn wrong_constant(&self) -> Option<String> {
         if let Typed::Call { function, args, .. } = &self.node
             && let [Self { node: Typed::Literal(literal), .. }] = args.as_slice()
@@ -97,13 +97,13 @@ impl Checked {
         self.below().into_iter().find_map(Self::wrong_constant)
     }
 
-    /// Whether a variable of this name is used.
+    /// Returns whether the expression references the variable.
     pub fn uses(&self, variable: &str) -> bool {
         matches!(&self.node, Typed::Ident(name) if name == variable)
             || self.below().into_iter().any(|below| below.uses(variable))
     }
 
-    /// Returns the expressions right below.
+    /// Returns the direct children.
     pub fn below(&self) -> Vec<&Self> {
         match &self.node {
             Typed::Literal(_) | Typed::Ident(_) | Typed::TypeName(_) => Vec::new(),

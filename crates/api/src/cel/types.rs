@@ -1,4 +1,4 @@
-//! Types of expressions, and the declarations of data that has a schema.
+//! The types of expressions, and the declarations of data that has a schema.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,9 +9,9 @@ use crate::cel::parser::RESERVED;
 /// A type, as the checker infers it.
 #[derive(Debug, Clone)]
 pub enum Type {
-    /// A type of which an error has been reported: it goes with every other.
+    /// The type of an expression whose error has been reported. It is compatible with every type.
     Error,
-    /// Any type, known only when a rule is evaluated.
+    /// Any type, known only at run time.
     Dyn,
     Null,
     Bool,
@@ -24,14 +24,14 @@ pub enum Type {
     Timestamp,
     /// The type of types.
     OfTypes,
-    /// A type of a library, by its name.
+    /// A Kubernetes library type, by name.
     Library(&'static str),
     List(Arc<Self>),
     Map(Arc<Self>, Arc<Self>),
     Optional(Arc<Self>),
     /// An object with the fields of its declaration.
     Object(Arc<Declaration>),
-    /// A type that is not known yet.
+    /// A type variable that has not been inferred yet.
     Variable(usize),
 }
 
@@ -48,7 +48,7 @@ impl Type {
         Self::Optional(Arc::new(of))
     }
 
-    /// Returns the type inside of an optional one, and whether it was optional.
+    /// Returns the type inside an optional, or the type itself, and whether it was optional.
     pub fn unwrapped(&self) -> (&Self, bool) {
         match self {
             Self::Optional(inner) => (inner, true),
@@ -56,12 +56,12 @@ impl Type {
         }
     }
 
-    /// Whether any type goes with it.
+    /// Returns whether the type is compatible with every type.
     pub fn is_dyn(&self) -> bool {
         matches!(self, Self::Dyn | Self::Error)
     }
 
-    /// Whether it is the other type, or one that says less.
+    /// Returns whether this type equals `other` or is more general.
     pub fn covers(&self, other: &Self) -> bool {
         match (self, other) {
             (Self::Dyn | Self::Error | Self::Variable(_), _) => true,
@@ -74,7 +74,7 @@ impl Type {
         }
     }
 
-    /// Whether null is a value of the type (cel-go's legacy rule).
+    /// Returns whether `null` is assignable to the type (cel-go's legacy rule).
     pub fn is_nullable(&self) -> bool {
         matches!(
             self,
@@ -82,12 +82,12 @@ impl Type {
         )
     }
 
-    /// Whether values are smaller or larger than others of the type.
+    /// Returns whether values of the type can be ordered.
     pub fn is_ordered(&self) -> bool {
         self.is_scalar() && !matches!(self, Self::Optional(_)) || matches!(self, Self::String | Self::Bytes)
     }
 
-    /// Whether every value has the same size.
+    /// Returns whether all values of the type have the same size.
     pub fn is_scalar(&self) -> bool {
         match self {
             Self::Optional(inner) => inner.is_scalar(),
@@ -123,19 +123,19 @@ impl fmt::Display for Type {
     }
 }
 
-/// Data of a schema as rules see it.
+/// The type and size limits of schema data, as rules see it.
 #[derive(Debug, Clone)]
 pub struct Declaration {
-    /// The form of the data.
+    /// The type of the data.
     pub shape: Shape,
-    /// The most elements, entries or characters that a value may have; 0 for data of one size.
+    /// The maximum number of elements, entries or characters. 0 for fixed-size data.
     pub most: u64,
-    /// The fewest bytes that a value takes in JSON.
+    /// The minimum size of a value in JSON, in bytes.
     pub least_bytes: u64,
 }
 
 impl Declaration {
-    /// Returns the declaration of a field, by its name in the data.
+    /// Returns the declaration of a field, given its unescaped name.
     #[must_use]
     pub fn field(&self, name: &str) -> Option<&Arc<Self>> {
         let Shape::Object(fields) = &self.shape else { return None };
@@ -152,55 +152,55 @@ impl Declaration {
     }
 }
 
-/// The form of data.
+/// The type of schema data.
 #[derive(Debug, Clone)]
 pub enum Shape {
-    /// A number or a text.
+    /// An integer or a string.
     IntOrString,
-    /// True or false.
+    /// A boolean.
     Bool,
-    /// A whole number.
+    /// An integer.
     Int,
-    /// A number.
+    /// A floating-point number.
     Double,
-    /// A text.
+    /// A string.
     String,
-    /// Bytes, in base64.
+    /// Bytes, encoded as base64.
     Bytes,
     /// A duration.
     Duration,
-    /// A date, or a date and a time.
+    /// A date or a timestamp.
     Timestamp,
     /// A list.
     List(Arc<Declaration>, ListKind),
-    /// A map from texts.
+    /// A map with string keys.
     Map(Arc<Declaration>),
-    /// An object; the fields have their names as rules write them.
+    /// An object. The keys are the escaped field names that rules use.
     Object(BTreeMap<Arc<str>, Field>),
 }
 
-/// How the elements of a list are told apart; it says when two lists are equal, and how they are added.
+/// How the elements of a list are identified (`x-kubernetes-list-type`). This determines equality and concatenation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub enum ListKind {
-    /// By their places.
+    /// By position.
     #[default]
     Atomic,
-    /// By their values.
+    /// By value.
     Set,
-    /// By the values of these fields.
+    /// By the values of these key fields.
     Map(Vec<String>),
 }
 
 /// A field of an object.
 #[derive(Debug, Clone)]
 pub struct Field {
-    /// The name in the data.
+    /// The unescaped name, as it appears in the data.
     pub name: String,
-    /// The data.
+    /// The declaration of the field's value.
     pub declaration: Arc<Declaration>,
 }
 
-/// The type of declared data.
+/// Returns the CEL type of declared data.
 pub fn type_of(declaration: &Arc<Declaration>) -> Type {
     match &declaration.shape {
         Shape::IntOrString => Type::Dyn,
@@ -217,14 +217,15 @@ pub fn type_of(declaration: &Arc<Declaration>) -> Type {
     }
 }
 
-/// Whether Kubernetes keeps a name for the language: no variable can have it, and a field only in its escaped form.
+/// Returns whether Kubernetes reserves a name. A variable cannot have such a name, and a field with such a name must be
+/// escaped.
 #[must_use]
 pub fn is_reserved(name: &str) -> bool {
     RESERVED.contains(&name) || ["true", "false", "null", "in", "while"].contains(&name)
 }
 
-/// Writes the name of a field as rules write it; `None` if they cannot (Kubernetes: property names that are not
-/// `[a-zA-Z_.-/][a-zA-Z0-9_.-/]*` are not accessible).
+/// Escapes a field name for use in rules, or returns `None` if it cannot be escaped (Kubernetes: property names that
+/// are not `[a-zA-Z_.-/][a-zA-Z0-9_.-/]*` are not accessible).
 #[must_use]
 pub fn escape(name: &str) -> Option<String> {
     if is_reserved(name) {

@@ -1,4 +1,4 @@
-//! The values of expressions.
+//! The run-time values of expressions.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -13,27 +13,27 @@ use crate::cel::ast::Literal;
 use crate::cel::special::{Access, AccessCheck, Authorizer, Special, Stage};
 use crate::cel::variable::{AUTHORIZER, REQUEST_RESOURCE};
 
-/// A value of an expression.
+/// A CEL value.
 #[derive(Debug, Clone, Default)]
 pub enum Value {
-    /// No value.
+    /// The null value.
     #[default]
     Null,
-    /// True or false.
+    /// A boolean.
     Bool(bool),
-    /// A whole number.
+    /// A signed integer.
     Int(i64),
-    /// A whole number that is not negative.
+    /// An unsigned integer.
     Uint(u64),
-    /// A number.
+    /// A floating-point number.
     Double(f64),
-    /// A text.
+    /// A string.
     String(Arc<str>),
     /// Bytes.
     Bytes(Arc<[u8]>),
-    /// A span of time.
+    /// A duration.
     Duration(SignedDuration),
-    /// A moment.
+    /// A timestamp.
     Timestamp(Timestamp),
     /// The name of a type.
     Type(Arc<str>),
@@ -41,22 +41,22 @@ pub enum Value {
     List(Arc<[Self]>),
     /// A map, or an object with the fields that are set.
     Map(Arc<BTreeMap<Key, Self>>),
-    /// A value that may be missing.
+    /// An optional value.
     Optional(Option<Arc<Self>>),
-    /// A value of a type that Kubernetes adds, such as a quantity.
+    /// A value of a Kubernetes library type, such as a quantity.
     Library(Special),
 }
 
 /// A key of a map.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Key {
-    /// True or false.
+    /// A boolean.
     Bool(bool),
-    /// A whole number.
+    /// An integer.
     Int(i64),
-    /// A whole number above those of `Int`.
+    /// An unsigned integer greater than `i64::MAX`.
     Uint(u64),
-    /// A text.
+    /// A string.
     String(Arc<str>),
 }
 
@@ -92,7 +92,7 @@ impl From<Key> for Value {
 }
 
 impl From<&Json> for Value {
-    /// Returns data without a schema as expressions see it.
+    /// Converts JSON data that has no schema.
     fn from(data: &Json) -> Self {
         match data {
             Json::Null => Self::Null,
@@ -112,15 +112,16 @@ impl From<&Json> for Value {
 }
 
 impl Value {
-    /// Returns the values of [`crate::cel::Variable::authorizer`], with their names: the permissions of the user who sends a request, and
-    /// the question about the object of the request.
+    /// Returns the named values for the variables of [`crate::cel::Variable::authorizer`]: an authorizer for the
+    /// requesting user, and a check that is preset to the request's resource.
     #[must_use]
     pub fn authorizer(authorizer: &Authorizer, request: AccessCheck) -> [(&'static str, Self); 2] {
         let of = |stage, check| Self::Library(Special::Access(Arc::new(Access::new(stage, check, authorizer.clone()))));
         [(AUTHORIZER, of(Stage::Authorizer, AccessCheck::default())), (REQUEST_RESOURCE, of(Stage::Resource, request))]
     }
 
-    /// Returns the value as data; `None` if a part of it has no such form. A value that is missing is null.
+    /// Converts the value to JSON, or returns `None` if any part of it has no JSON form. An empty optional becomes
+    /// `null`.
     #[must_use]
     pub fn to_json(&self) -> Option<Json> {
         Some(match self {
@@ -146,7 +147,7 @@ impl Value {
         })
     }
 
-    /// Returns the value as a key; equal numbers are one key, whatever their type.
+    /// Converts the value to a map key. Equal numbers give the same key, regardless of their type.
     pub(crate) fn key(&self) -> Option<Key> {
         match self {
             Self::Bool(value) => Some(Key::Bool(*value)),
@@ -158,7 +159,7 @@ impl Value {
         }
     }
 
-    /// The size that CEL's `size` gives, and 1 for whatever has none.
+    /// Returns the size as CEL's `size` function defines it, or 1 for a value without a size.
     pub(crate) fn size(&self) -> u64 {
         let size = match self {
             Self::String(text) => text.chars().count(),
@@ -171,7 +172,7 @@ impl Value {
         u64::try_from(size).unwrap_or(u64::MAX)
     }
 
-    /// Whether it is the value that its type begins with: 0, an empty text or an empty list.
+    /// Returns whether this is the zero value of its type, such as 0, an empty string or an empty list.
     pub(crate) fn is_zero(&self) -> bool {
         match self {
             Self::Null | Self::Bool(false) | Self::Optional(None) => true,
@@ -182,7 +183,7 @@ impl Value {
         }
     }
 
-    /// The name of the type of a value, as `type` returns it.
+    /// Returns the name of the value's type, as CEL's `type` function reports it.
     pub(crate) fn type_name(&self) -> Arc<str> {
         match self {
             Self::Null => "null_type",
@@ -203,7 +204,7 @@ impl Value {
         .into()
     }
 
-    /// Compares two values of types that go with each other; numbers do.
+    /// Compares two values of the same ordered type. Numbers of different types can also be compared.
     pub(crate) fn compare(&self, other: &Self) -> Option<Ordering> {
         match (self, other) {
             (Self::Bool(one), Self::Bool(other)) => Some(one.cmp(other)),
@@ -225,7 +226,7 @@ impl Value {
     }
 
     /// Returns a number as a double.
-    #[expect(clippy::cast_precision_loss, reason = "so does CEL")]
+    #[expect(clippy::cast_precision_loss, reason = "matches CEL")]
     pub(crate) fn as_double(&self) -> Option<f64> {
         match self {
             Self::Double(value) => Some(*value),
@@ -233,7 +234,7 @@ impl Value {
         }
     }
 
-    /// An order of all values, in which equal ones are neighbours.
+    /// Compares two values in a total order that is consistent with equality.
     pub(crate) fn order(&self, other: &Self) -> Ordering {
         if let Some(order) = self.compare(other) {
             return order;
@@ -274,19 +275,19 @@ impl Value {
     }
 }
 
-/// Returns a number without a fraction as an integer, if it is one.
+/// Converts a double to an integer, if it has no fractional part and is in range.
 #[expect(clippy::cast_possible_truncation, reason = "the range is checked before")]
 pub(crate) fn whole(value: f64) -> Option<i64> {
     const LIMIT: f64 = 9_223_372_036_854_775_808.0;
     (value.fract() == 0.0 && (-LIMIT..LIMIT).contains(&value)).then_some(value as i64)
 }
 
-/// Two values are equal if nothing tells them apart; 1 and 1.0 are equal.
+/// Structural equality. Numbers of different types can be equal, such as `1` and `1.0`.
 impl PartialEq for Value {
     fn eq(&self, other: &Self) -> bool {
         let is_number = |value: &Self| value.rank() == 2;
         if is_number(self) && is_number(other) {
-            // Nothing equals what is no number.
+            // NaN is not equal to anything.
             return self.compare(other) == Some(Ordering::Equal);
         }
         self.rank() == other.rank() && self.order(other) == Ordering::Equal

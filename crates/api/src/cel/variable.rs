@@ -4,11 +4,12 @@ use std::sync::Arc;
 
 use crate::cel::types::{Declaration, Type};
 
-/// The kind of a variable that stands for types.
+/// The type name of a variable that stands for a family of named object types.
 pub const MESSAGES: &str = "message";
-/// The name, which no expression can write, by which `cel.bind` is known.
+/// The name of the marker variable that enables `cel.bind`. It is not a valid identifier, so no expression can
+/// reference it.
 const BINDINGS: &str = "@bind";
-/// The names of the user's permissions, and of those for the object of the request.
+/// The names of the authorizer variable, and of the check that is preset to the request's resource.
 pub const AUTHORIZER: &str = "authorizer";
 pub const REQUEST_RESOURCE: &str = "authorizer.requestResource";
 
@@ -17,30 +18,30 @@ pub const REQUEST_RESOURCE: &str = "authorizer.requestResource";
 pub struct Variable {
     pub(super) name: String,
     pub(super) kind: Type,
-    /// The declaration of its data, if it has one.
+    /// The declaration of the variable's data, if it has a schema.
     pub(super) declaration: Option<Arc<Declaration>>,
 }
 
 impl Variable {
-    /// Makes a variable of declared data.
+    /// Declares a variable whose data has a schema.
     #[must_use]
     pub fn of(name: &str, data: &Arc<Declaration>) -> Self {
         Self { name: name.to_owned(), kind: crate::cel::types::type_of(data), declaration: Some(data.clone()) }
     }
 
-    /// Makes a variable of any type, known only when the expression is evaluated.
+    /// Declares a variable of type `dyn`.
     #[must_use]
     pub fn any(name: &str) -> Self {
         Self { name: name.to_owned(), kind: Type::Dyn, declaration: None }
     }
 
-    /// Makes a name of types, of which expressions make objects: `Object.spec{replicas: 1}`.
+    /// Declares a family of named object types that expressions can construct, as in `Object.spec{replicas: 1}`.
     #[must_use]
     pub fn messages(name: &str) -> Self {
         Self { name: name.to_owned(), kind: Type::Library(MESSAGES), declaration: None }
     }
 
-    /// Makes the variables that ask for permissions, whose values are those of [`crate::cel::Value::authorizer`].
+    /// Declares the authorization variables. [`crate::cel::Value::authorizer`] provides their values.
     #[must_use]
     pub fn authorizer() -> [Self; 2] {
         let of = |name: &str, kind| Self { name: name.to_owned(), kind: Type::Library(kind), declaration: None };
@@ -50,8 +51,8 @@ impl Variable {
         ]
     }
 
-    /// Lets expressions name values of their own: `cel.bind(x, self.a, x > 1 && x < 5)`. In Kubernetes, those that choose
-    /// devices can, and no others.
+    /// Enables the `cel.bind` macro, as in `cel.bind(x, self.a, x > 1 && x < 5)`. Kubernetes enables it only for device
+    /// selectors.
     #[must_use]
     pub fn bindings() -> Self {
         Self { name: BINDINGS.to_owned(), kind: Type::Library(BINDINGS), declaration: None }
@@ -61,7 +62,7 @@ impl Variable {
         self.name == BINDINGS
     }
 
-    /// Makes a variable of declared data that may be missing.
+    /// Declares an optional variable whose data has a schema.
     #[must_use]
     pub fn optional(name: &str, data: &Arc<Declaration>) -> Self {
         let variable = Self::of(name, data);

@@ -1,19 +1,19 @@
-//! Fills the gaps of a text: `'%s has %d'.format(['a', 1])`.
+//! String formatting, as in `'%s has %d'.format(['a', 1])`.
 
 use crate::cel::go::quoted;
 use crate::cel::library::{Outcome, format_number, format_value, strings};
 use crate::cel::value::Value;
 
-/// The form that a `%` clause asks for.
+/// A `%` formatting clause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Clause {
-    /// `%s`: any value, as an expression has it.
+    /// `%s`: any value, in CEL syntax.
     Any,
     /// `%d`
     Decimal,
-    /// `%.2f`: so many digits after the point.
+    /// `%.2f`: fixed-point, with the given precision.
     Fixed(Option<i64>),
-    /// `%.2e`: with an exponent.
+    /// `%.2e`: scientific notation.
     Scientific(Option<i64>),
     /// `%b`
     Binary,
@@ -25,7 +25,7 @@ pub enum Clause {
     UpperHexadecimal,
 }
 
-/// Calls `format`; `None` if it is another function.
+/// Calls `format`, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let ("format", [Value::String(format), Value::List(items)]) = (function, args) else { return None };
     let write = |clause: Clause, index: usize| {
@@ -35,7 +35,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     Some(fill(format, items.len(), write).map(|(text, _)| Value::from(text.as_str())))
 }
 
-/// Writes what each clause asks for. Returns the text, and how many of the arguments it has used.
+/// Expands each clause with `write`. Returns the string and the number of arguments used.
 pub fn fill<E: From<String>>(
     format: &str,
     count: usize,
@@ -66,7 +66,7 @@ pub fn fill<E: From<String>>(
     Ok((text, used))
 }
 
-/// Reads a clause after its `%`. Returns it and what follows.
+/// Parses a clause after its `%`. Returns the clause and the remaining text.
 fn read(text: &str) -> Result<(Clause, &str), String> {
     let (digits, rest) = precision(text)?;
     let mut rest = rest.chars();
@@ -79,7 +79,7 @@ fn read(text: &str) -> Result<(Clause, &str), String> {
         Some('o') => Clause::Octal,
         Some('x') => Clause::Hexadecimal,
         Some('X') => Clause::UpperHexadecimal,
-        // cel-go shows the first byte.
+        // cel-go reports only the first byte.
         other => {
             let byte = other.map_or(0, |c| c.encode_utf8(&mut [0; 4]).bytes().next().unwrap_or(0));
             return Err(format!("unrecognized formatting clause \"{}\"", char::from(byte)));
@@ -88,7 +88,7 @@ fn read(text: &str) -> Result<(Clause, &str), String> {
     Ok((clause, rest.as_str()))
 }
 
-/// Reads `.2`. Returns the number of digits, if there is one, and what follows.
+/// Parses an optional precision such as `.2`. Returns the precision and the remaining text.
 fn precision(text: &str) -> Result<(Option<i64>, &str), String> {
     let Some(after) = text.strip_prefix('.') else { return Ok((None, text)) };
     let rest = after.trim_start_matches(|c: char| c.is_ascii_digit());
@@ -129,7 +129,7 @@ fn written(clause: Clause, value: &Value) -> Result<String, String> {
     }
 }
 
-/// Three texts are numbers for a format.
+/// Converts a value to a double. The strings `NaN`, `Infinity` and `-Infinity` are also accepted.
 fn double(value: &Value) -> Option<f64> {
     match value {
         Value::Double(value) => Some(*value),
@@ -157,7 +157,7 @@ fn in_hexadecimal(clause: Clause, bytes: &[u8]) -> String {
     bytes.iter().map(|byte| if is_upper { format!("{byte:02X}") } else { format!("{byte:02x}") }).collect()
 }
 
-/// The reason why a clause does not take a value of a type.
+/// Returns the error for a clause that does not accept a value of type `kind`.
 pub fn unfit(clause: Clause, kind: &str) -> String {
     let takes = match clause {
         Clause::Any => {

@@ -1,11 +1,11 @@
-//! Checks a format that stands in an expression by the types of its arguments, before any evaluation.
+//! Checks a literal format string against the types of its arguments at compile time.
 
 use crate::cel::error::Problem;
 use crate::cel::library::format::{Clause, fill, unfit};
 use crate::cel::typed::{Checked, Typed};
 use crate::cel::types::Type;
 
-/// Something that is wrong, and the place of the argument if it is one.
+/// A format error, with the position of the offending argument if there is one.
 struct Wrong {
     at: Option<usize>,
     message: String,
@@ -17,7 +17,7 @@ impl From<String> for Wrong {
     }
 }
 
-/// Returns what is wrong with a call of `format` at a place.
+/// Returns the problem with the `format` call at offset `at`, if there is one.
 pub fn problem(at: usize, format: &str, args: &[(Checked, bool)]) -> Option<Problem> {
     let check = |clause: Clause, index: usize| match args.get(index).and_then(|(arg, _)| unfitting(clause, arg)) {
         Some(arg) => {
@@ -36,7 +36,7 @@ pub fn problem(at: usize, format: &str, args: &[(Checked, bool)]) -> Option<Prob
     }
 }
 
-/// Returns the argument that does not fit, or the part of it that does not.
+/// Returns the argument, or the nested element, that the clause does not accept.
 fn unfitting(clause: Clause, arg: &Checked) -> Option<&Checked> {
     if !takes(clause, &arg.kind) {
         return Some(arg);
@@ -56,7 +56,7 @@ fn takes(clause: Clause, kind: &Type) -> bool {
         Type::Dyn | Type::Variable(_) | Type::Error => true,
         Type::Object(_) | Type::Library(_) | Type::Optional(_) => false,
         Type::Int | Type::Uint => !matches!(clause, Clause::Fixed(_) | Clause::Scientific(_)),
-        // Some texts are numbers: `NaN`.
+        // Some strings, such as `NaN`, are accepted as numbers.
         Type::String => !matches!(clause, Clause::Decimal | Clause::Binary | Clause::Octal),
         Type::Double => matches!(clause, Clause::Any | Clause::Fixed(_) | Clause::Scientific(_)),
         Type::Bool => matches!(clause, Clause::Any | Clause::Binary),
@@ -67,7 +67,7 @@ fn takes(clause: Clause, kind: &Type) -> bool {
     }
 }
 
-/// The name of a type as `type` returns it.
+/// Returns the name of a type as CEL's `type` function reports it.
 fn runtime_name(kind: &Type) -> &'static str {
     match kind {
         Type::Null => "null_type",

@@ -1,28 +1,28 @@
-//! Doubles as `%f` and `%e` write them. Kubernetes writes them for people in America: `1,234.50` and `1.23×10⁰³`.
+//! Formats doubles for `%f` and `%e`. Kubernetes uses the en-US locale, which gives `1,234.50` and `1.23×10⁰³`.
 
-/// The digits after the point if a format does not say how many.
+/// The precision used if the clause does not specify one.
 const USUAL: i64 = 6;
-/// No double has more digits after the point.
+/// The maximum number of fractional digits that a double can have.
 const MOST_DIGITS: usize = 1074;
-/// Kubernetes does not read longer numbers of digits.
+/// The largest precision that Kubernetes parses.
 const READ: i64 = 10_000_009;
 const NOT_READ: &str = "%!(NOVERB)";
 
-/// Writes a number with a fixed number of digits after the point.
+/// Formats a number in fixed-point notation.
 pub fn fixed(value: f64, digits: Option<i64>) -> String {
     if digits > Some(READ) {
         return NOT_READ.to_owned();
     }
     signed(value, |value| {
         let digits = Digits::of(digits);
-        let written = digits.most.map_or_else(|| value.to_string(), |most| format!("{value:.most$}"));
+        let written = digits.most.map_or_else(|| value.to_string(), |precision| format!("{value:.precision$}"));
         let (whole, fraction) = written.split_once('.').unwrap_or((&written, ""));
         format!("{}{}", in_thousands(whole), digits.padded(fraction))
     })
 }
 
-/// Writes a number with one digit before the point, six after it and an exponent. Kubernetes takes the digits that a format
-/// asks for as the width of the whole.
+/// Formats a number in scientific notation with six fractional digits. As in Kubernetes, the clause's precision is used
+/// as the total width.
 pub fn scientific(value: f64, digits: Option<i64>) -> String {
     if digits > Some(READ) {
         return NOT_READ.to_owned();
@@ -45,11 +45,11 @@ fn signed(value: f64, write: impl Fn(f64) -> String) -> String {
     }
 }
 
-/// How many digits there are after the point. More than 255 are a matter of the value, since Kubernetes' library keeps
-/// 8 bits of the smallest number and 16 of the largest.
+/// The minimum and maximum number of fractional digits. They differ for a precision above 255, because the library that
+/// Kubernetes uses truncates the minimum to 8 bits and the maximum to 16 bits.
 struct Digits {
     least: usize,
-    /// None: as many as tell the value from others.
+    /// `None` means the shortest representation that round-trips.
     most: Option<usize>,
 }
 
@@ -60,11 +60,11 @@ impl Digits {
         Self { least: low.into(), most: most.map(|most| most.min(MOST_DIGITS)) }
     }
 
-    /// Returns the digits after the point, with the point if there are any.
+    /// Returns the padded fractional digits, preceded by the decimal point if there are any.
     fn padded(&self, fraction: &str) -> String {
         let fraction = fraction.trim_end_matches('0');
         let point = if self.least == 0 && fraction.is_empty() { "" } else { "." };
-        format!("{point}{fraction:0<least$}", least = self.least)
+        format!("{point}{fraction:0<width$}", width = self.least)
     }
 }
 
@@ -79,7 +79,7 @@ fn in_thousands(digits: &str) -> String {
     grouped
 }
 
-/// Writes an exponent above the line, with two digits or more.
+/// Formats an exponent in superscript, with at least two digits.
 fn raised(exponent: &str) -> String {
     let (sign, digits) = exponent.strip_prefix('-').map_or(("", exponent), |digits| ("⁻", digits));
     let raised = |digit: char| match digit {

@@ -1,4 +1,4 @@
-//! Values as `%s` writes them. Inside of lists and maps, they are written as an expression has them.
+//! Formats values for `%s`. Values inside lists and maps are formatted as CEL literals.
 
 use crate::cel::core_functions;
 use crate::cel::go::quoted;
@@ -6,7 +6,7 @@ use crate::cel::library::format::{Clause, unfit};
 use crate::cel::library::strings::check_length;
 use crate::cel::value::{Key, Value};
 
-/// Writes a value.
+/// Formats a top-level value.
 pub fn any(value: &Value) -> Result<String, String> {
     match value {
         Value::Null => Ok("null".to_owned()),
@@ -38,7 +38,7 @@ fn enclosed(start: char, parts: impl Iterator<Item = Result<String, String>>, en
     Ok(text)
 }
 
-/// Writes an element of a list or a map.
+/// Formats an element of a list or map.
 fn inner(value: &Value) -> Result<String, String> {
     match value {
         Value::String(text) => Ok(quoted(&**text)),

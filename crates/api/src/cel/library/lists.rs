@@ -1,4 +1,4 @@
-//! Lists: their order, their parts and their sums.
+//! List functions: sorting, searching, slicing and aggregation.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -8,10 +8,10 @@ use crate::cel::types::Type;
 use crate::cel::value::Value;
 use crate::cel::{NO_OVERLOAD, core_functions};
 
-/// Calls a function of lists; `None` if it is another one.
+/// Calls a list function, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     if let ("lists.range", [Value::Int(end)]) = (function, args) {
-        // The evaluation has paid for each element.
+        // The evaluator has already charged for each element, which bounds the size.
         return Some(Ok(Value::List((0..*end).map(Value::Int).collect())));
     }
     let [Value::List(items), args @ ..] = args else { return None };
@@ -40,7 +40,7 @@ fn is_greater(one: &Value, other: &Value) -> bool {
     one.compare(other) == Some(Ordering::Greater)
 }
 
-/// Adds up the elements. The sum of none is the 0 of its type.
+/// Returns the sum of the elements. The sum of an empty list is the zero value of `kind`.
 pub fn sum(items: &[Value], kind: &Type) -> Outcome {
     let zero = match kind {
         Type::Uint => Value::Uint(0),
@@ -53,7 +53,7 @@ pub fn sum(items: &[Value], kind: &Type) -> Outcome {
     })
 }
 
-/// Returns the first of the smallest elements, or of the largest.
+/// Returns the first minimum or maximum element.
 fn extreme(function: &str, items: &[Value]) -> Outcome {
     let better = |best: Value, item: &Value| {
         let is_better = if function == "min" { is_greater(&best, item) } else { is_greater(item, &best) };
@@ -73,10 +73,10 @@ fn distinct(items: &[Value]) -> Value {
     Value::List(found.into())
 }
 
-/// Sorts elements by their keys, which have one type.
+/// Sorts elements by their keys, which must all have the same type.
 pub fn sorted(items: &[Value], keys: &[Value]) -> Outcome {
     let order = |one: &Value, other: &Value| match (one, other) {
-        // NaN comes last.
+        // NaN sorts last.
         (Value::Double(one), Value::Double(other)) => one.is_nan().cmp(&other.is_nan()).then(one.total_cmp(other)),
         _ => one.compare(other).unwrap_or(Ordering::Equal),
     };
@@ -105,7 +105,7 @@ fn slice(items: &[Value], start: i64, end: i64) -> Outcome {
     Err(format!("cannot slice({start}, {end}), {reason}"))
 }
 
-/// Puts the elements of inner lists into their places, as deep as it is wanted.
+/// Flattens nested lists, up to `depth` levels.
 fn flattened(items: &[Value], depth: i64) -> Outcome {
     if depth < 0 {
         return Err("level must be non-negative".to_owned());

@@ -1,5 +1,5 @@
-//! The functions that Kubernetes adds to CEL, with its rules and its messages (`k8s.io/apiserver/pkg/cel/library` of 1.36,
-//! and the extensions of cel-go that it takes).
+//! The functions that Kubernetes adds to CEL, with matching behavior and messages: `k8s.io/apiserver/pkg/cel/library`
+//! as of 1.36, and the cel-go extensions that it enables.
 
 mod format;
 mod format_check;
@@ -27,11 +27,11 @@ use crate::cel::value::Value;
 
 type Outcome = Result<Value, String>;
 
-/// The longest text and the longest list that a function makes.
+/// The maximum sizes of a string and of a list that a function can return.
 const MOST_BYTES: usize = 1 << 24;
 const MOST_ITEMS: usize = 1 << 20;
 
-/// Calls a function that returns values of a type. The first argument of a member call is its target.
+/// Calls a library function with result type `kind`. The first argument of a method call is its receiver.
 pub fn call(function: &str, kind: &Type, args: &[Value]) -> Outcome {
     let found = match args {
         [Value::Library(of), args @ ..] => call_of(of, function, args),
@@ -66,7 +66,7 @@ fn call_of(of: &Special, function: &str, args: &[Value]) -> Option<Outcome> {
     }
 }
 
-/// `isLessThan`, `isGreaterThan` and `compareTo`.
+/// Implements `isLessThan`, `isGreaterThan` and `compareTo`.
 fn compared(function: &str, order: Ordering) -> Option<Outcome> {
     Some(Ok(match function {
         "isLessThan" => Value::Bool(order.is_lt()),

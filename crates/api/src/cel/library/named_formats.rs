@@ -1,4 +1,4 @@
-//! The rules for texts that Kubernetes has names for: `format.dns1123Label().validate('a-b')`.
+//! Kubernetes' named string formats, as in `format.dns1123Label().validate('a-b')`.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use crate::cel::library::Outcome;
 use crate::cel::special::{NamedFormat, Special};
 use crate::cel::value::Value;
 
-/// Calls a function that finds a rule by its name; `None` if it is another one.
+/// Calls a function that looks up a format by name, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let value = |format| Value::Library(Special::Format(format));
     match (function, args) {
@@ -18,7 +18,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     }
 }
 
-/// Calls a function of a rule: `validate` returns what is wrong with a text, or nothing.
+/// Calls a method of a format. `validate` returns the validation errors, or an empty optional if the string is valid.
 pub fn of(format: NamedFormat, function: &str, args: &[Value]) -> Option<Outcome> {
     let ("validate", [Value::String(text)]) = (function, args) else { return None };
     let problems = format.problems(text);

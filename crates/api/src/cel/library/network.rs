@@ -1,4 +1,4 @@
-//! Addresses and ranges of addresses: `ip` and `cidr`.
+//! The `ip` and `cidr` functions.
 
 use std::net::IpAddr;
 
@@ -7,7 +7,7 @@ use crate::cel::library::Outcome;
 use crate::cel::special::{Cidr, Special, ip};
 use crate::cel::value::Value;
 
-/// Calls a function of texts that name addresses; `None` if it is another one.
+/// Calls a function that parses an IP address or CIDR, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let [Value::String(text)] = args else { return None };
     Some(match function {
@@ -20,7 +20,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     })
 }
 
-/// Calls a function of an address.
+/// Calls a method of an IP address.
 pub fn of_address(ip: IpAddr, function: &str) -> Option<Outcome> {
     let (is_link_local, is_local_group, is_everyone) = match ip {
         IpAddr::V4(ip) => (ip.is_link_local(), ip.octets().starts_with(&[224, 0, 0]), ip.is_broadcast()),
@@ -39,7 +39,7 @@ pub fn of_address(ip: IpAddr, function: &str) -> Option<Outcome> {
     }))
 }
 
-/// Calls a function of a range.
+/// Calls a method of a CIDR.
 pub fn of_range(range: Cidr, function: &str, args: &[Value]) -> Option<Outcome> {
     Some(match (function, args) {
         ("string", []) => Ok(Value::from(range.to_string().as_str())),
@@ -47,7 +47,7 @@ pub fn of_range(range: Cidr, function: &str, args: &[Value]) -> Option<Outcome> 
         ("prefixLength", []) => Ok(Value::Int(range.length.into())),
         ("masked", []) => Ok(Value::Library(Special::Cidr(range.masked()))),
         ("containsIP", [Value::Library(Special::Ip(ip))]) => Ok(Value::Bool(range.contains(*ip))),
-        // Kubernetes drops the reason why a text is no address.
+        // As in Kubernetes, the parse error is discarded.
         ("containsIP", [Value::String(text)]) => match ip(text) {
             Ok(ip) => Ok(Value::Bool(range.contains(ip))),
             Err(_) => Err(NO_OVERLOAD.to_owned()),
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn addresses_are_sorted_into_kubernetes_groups() {
-        // The columns: unspecified, loopback, multicast of the link, unicast of the link, global unicast.
+        // Columns: unspecified, loopback, link-local multicast, link-local unicast, global unicast.
         for (text, groups) in [
             ("0.0.0.0", "u...."),
             ("127.8.0.1", ".l..."),

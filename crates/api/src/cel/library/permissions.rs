@@ -1,4 +1,4 @@
-//! Permissions: what the user may do who sends the request, or a service account.
+//! The `authorizer` library, which checks the permissions of the requesting user or of a service account.
 
 use std::sync::Arc;
 
@@ -7,7 +7,7 @@ use crate::cel::special::{Access, Special, Stage};
 use crate::cel::value::Value;
 use crate::names;
 
-/// Calls a function of a question about permissions; `None` if it has no such function.
+/// Calls a method of an authorization check, or returns `None` if there is no such method.
 pub fn of(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {
     let asked = |access: Access| Ok(Value::Library(Special::Access(Arc::new(access))));
     let empty = |what: &str| Err(format!("{what} must not be empty"));
@@ -45,7 +45,7 @@ pub fn of(access: &Access, function: &str, args: &[Value]) -> Option<Outcome> {
                 (*text).clone_into(field);
             }))
         }
-        // Roles do not go by selectors.
+        // RBAC ignores selectors.
         (Stage::Resource, "fieldSelector" | "labelSelector", [_]) => asked(access.clone()),
         (Stage::Path | Stage::Resource, "check", [verb]) => asked(access.decided(verb)),
         (Stage::Decision(reason), "allowed", []) => Ok(Value::Bool(reason.is_some())),
@@ -63,7 +63,7 @@ mod tests {
     use crate::cel::{AccessCheck, Authorizer, Failure, Program, Value, Variable};
 
     fn evaluated(expression: &str) -> (Result<Value, Failure>, u64) {
-        // The user may read pods, and a service account may read a path.
+        // The user may get pods, and the service account may access one path.
         let authorizer: Authorizer = Arc::new(|check| {
             let is_user = check.service_account.is_none() && check.resource == "pods" && check.verb == "get";
             let is_account = check.service_account == Some(("a".to_owned(), "b".to_owned()))
@@ -99,8 +99,8 @@ mod tests {
         }
     }
 
-    /// `CallCost` of Kubernetes' library: a check costs 350,000, so that an expression has two; a selector 10, a tenth of its
-    /// length, and 50 for each two characters.
+    /// Follows `CallCost` in Kubernetes' library. A check costs 350,000, so an expression can contain at most two. A
+    /// selector costs 10, plus a tenth of its length, plus 50 for every two characters.
     #[test]
     fn a_check_is_expensive() {
         let check = "authorizer.requestResource.check('get').allowed()";

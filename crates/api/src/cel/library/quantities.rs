@@ -1,4 +1,4 @@
-//! Amounts of resources: `quantity`.
+//! The `quantity` functions, for resource quantities.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use crate::cel::library::{Outcome, compared};
 use crate::cel::special::{Quantity, Special};
 use crate::cel::value::Value;
 
-/// Calls a function of texts that name quantities; `None` if it is another one.
+/// Calls a function that parses a quantity, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     match (function, args) {
         ("quantity", [Value::String(text)]) => Some(Quantity::parse(text).map(value)),
@@ -19,7 +19,7 @@ fn value(quantity: Quantity) -> Value {
     Value::Library(Special::Quantity(Arc::new(quantity)))
 }
 
-/// Calls a function of a quantity.
+/// Calls a method of a quantity.
 pub fn of(quantity: &Quantity, function: &str, args: &[Value]) -> Option<Outcome> {
     let other = match args {
         [] => return property(quantity, function),

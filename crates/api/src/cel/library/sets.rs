@@ -1,9 +1,10 @@
-//! Lists as sets: `sets.contains`.
+//! Set operations on lists, such as `sets.contains`.
 
 use crate::cel::library::Outcome;
 use crate::cel::value::Value;
 
-/// Calls a function of sets; `None` if it is another one. The evaluation has paid for comparing each with each.
+/// Calls a set function, or returns `None` for any other function. The evaluator has already charged for comparing all
+/// pairs.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let [Value::List(one), Value::List(other)] = args else { return None };
     let contains = |one: &[Value], other: &[Value]| other.iter().all(|item| one.contains(item));

@@ -1,10 +1,10 @@
-//! Texts: their parts, their places and their letters. Places count characters.
+//! String functions. All indexes count characters, not bytes.
 
 use crate::cel::core_functions;
 use crate::cel::library::{MOST_BYTES, Outcome};
 use crate::cel::value::Value;
 
-/// Calls a function of texts; `None` if it is another one.
+/// Calls a string function, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     Some(match (function, args) {
         ("lowerAscii", [Value::String(text)]) => Ok(Value::from(text.to_ascii_lowercase().as_str())),
@@ -39,13 +39,13 @@ fn length(text: &str) -> i64 {
     i64::try_from(text.chars().count()).unwrap_or(i64::MAX)
 }
 
-/// Returns the byte at which a character begins, or the end of the text.
+/// Returns the byte offset of a character index, or the length of the string if the index is past the end.
 fn byte_at(text: &str, place: i64) -> usize {
     let place = usize::try_from(place).unwrap_or(0);
     text.char_indices().nth(place).map_or(text.len(), |(byte, _)| byte)
 }
 
-/// Returns the number of characters before a byte.
+/// Returns the character index of a byte offset, or -1 for `None`.
 fn place_of(text: &str, byte: Option<usize>) -> Value {
     Value::Int(byte.and_then(|byte| text.get(..byte)).map_or(-1, length))
 }
@@ -82,7 +82,7 @@ fn first(text: &str, part: &str, from: i64) -> Outcome {
     Ok(place_of(text, found.and_then(|found| found.checked_add(start))))
 }
 
-/// Finds the last place that is not after `from`.
+/// Returns the last index of `part` that is not after `from`.
 fn last(text: &str, part: &str, from: i64) -> Outcome {
     if part.is_empty() {
         return Ok(Value::Int(from));
@@ -97,7 +97,7 @@ fn last(text: &str, part: &str, from: i64) -> Outcome {
     Ok(place_of(text, text.get(..end).and_then(|before| before.rfind(part))))
 }
 
-/// Returns how many times something is done at most. Any negative number is no limit.
+/// Converts a count limit. A negative number means no limit.
 fn limit(most: i64) -> usize {
     usize::try_from(most).unwrap_or(usize::MAX)
 }
@@ -108,9 +108,9 @@ fn replaced(text: &str, old: &str, new: &str, most: i64) -> Outcome {
     Ok(Value::from(text.replacen(old, new, count).as_str()))
 }
 
-/// Refuses a text that gets too long.
+/// Fails if a result string would be too long.
 pub fn check_length(bytes: usize) -> Result<(), String> {
-    if bytes > MOST_BYTES { Err(format!("a text must have at most {MOST_BYTES} bytes")) } else { Ok(()) }
+    if bytes > MOST_BYTES { Err(format!("a string must have at most {MOST_BYTES} bytes")) } else { Ok(()) }
 }
 
 fn split(text: &str, separator: &str, most: i64) -> Value {
@@ -118,7 +118,7 @@ fn split(text: &str, separator: &str, most: i64) -> Value {
     if !separator.is_empty() || most == 0 {
         return Value::List(text.splitn(most, separator).map(Value::from).collect());
     }
-    // Without a separator, a text is split into its characters.
+    // An empty separator splits a string into its characters.
     let mut parts: Vec<Value> = Vec::new();
     let mut rest = text.chars();
     while parts.len().saturating_add(1) < most
@@ -146,7 +146,7 @@ fn joined(items: &[Value], separator: &str) -> Outcome {
     Ok(Value::from(joined.as_str()))
 }
 
-/// Writes a text as an expression has it.
+/// Formats a string as a CEL string literal.
 fn quoted(text: &str) -> String {
     let mut quoted = "\"".to_owned();
     for c in text.chars() {

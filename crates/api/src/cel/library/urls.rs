@@ -1,4 +1,4 @@
-//! Addresses of things on the web: `url`.
+//! The `url` functions.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use crate::cel::library::Outcome;
 use crate::cel::special::{Special, Url, url_problem};
 use crate::cel::value::{Key, Value};
 
-/// Calls a function of texts that name URLs; `None` if it is another one.
+/// Calls a function that parses a URL, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     match (function, args) {
         ("isURL", [Value::String(text)]) => Some(Ok(Value::Bool(url_problem(text).is_none()))),
@@ -18,7 +18,7 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     }
 }
 
-/// Calls a function of a URL.
+/// Calls a method of a URL.
 pub fn of(url: &Url, function: &str) -> Option<Outcome> {
     Some(Ok(match function {
         "getScheme" => Value::String(url.scheme.clone()),

@@ -1,4 +1,4 @@
-//! Versions: `semver`.
+//! The `semver` functions.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use crate::cel::library::{Outcome, compared};
 use crate::cel::special::{Special, Version};
 use crate::cel::value::Value;
 
-/// Calls a function of texts that name versions; `None` if it is another one.
+/// Calls a function that parses a semantic version, or returns `None` for any other function.
 pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     let version = match args {
         _ if !matches!(function, "semver" | "isSemver") => return None,
@@ -20,10 +20,10 @@ pub fn call(function: &str, args: &[Value]) -> Option<Outcome> {
     })
 }
 
-/// Calls a function of a version.
+/// Calls a method of a version.
 pub fn of(version: &Version, function: &str, args: &[Value]) -> Option<Outcome> {
     let [major, minor, patch] = version.numbers;
-    // Go casts the number, and so does this.
+    // Use a wrapping cast, as Go does.
     let number = |number: u64| Some(Ok(Value::Int(number.cast_signed())));
     match (function, args) {
         ("major", []) => number(major),

@@ -1,45 +1,45 @@
-//! Questions about permissions: `authorizer.group('apps').resource('deployments').check('get').allowed()`.
+//! Authorization checks, as in `authorizer.group('apps').resource('deployments').check('get').allowed()`.
 
 use std::cmp::Ordering;
 use std::fmt;
 use std::sync::Arc;
 
-/// Something that a user may do or not.
+/// The attributes of an action to authorize.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct AccessCheck {
-    /// The namespace and the name of a service account; `None` for the user who sends the request.
+    /// The namespace and name of a service account, or `None` for the requesting user.
     pub service_account: Option<(String, String)>,
-    /// The verb: `get`.
+    /// The verb, such as `get`.
     pub verb: String,
-    /// A path such as `/metrics`; `None` for a resource.
+    /// A non-resource path such as `/metrics`, or `None` for a resource.
     pub path: Option<String>,
-    /// The group of a resource; empty for the core.
+    /// The API group of the resource. Empty for the core group.
     pub group: String,
-    /// The name of a resource: `pods`.
+    /// The resource, such as `pods`.
     pub resource: String,
-    /// A part of it; empty for the whole.
+    /// The subresource, or an empty string.
     pub subresource: String,
-    /// Empty for all namespaces, and for what has none.
+    /// The namespace. Empty for all namespaces and for cluster-scoped resources.
     pub namespace: String,
-    /// Empty for all objects.
+    /// The object name. Empty for all objects.
     pub name: String,
 }
 
-/// Returns the reason why something is allowed; `None` if it is not.
+/// Returns the reason why an action is allowed, or `None` if it is denied.
 pub type Authorizer = Arc<dyn Fn(&AccessCheck) -> Option<String> + Send + Sync>;
 
-/// How far a question is, or its answer.
+/// How much of a check has been specified, or the check's decision.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Stage {
     Authorizer,
     Path,
     Group,
     Resource,
-    /// The reason why it is allowed; `None` if it is not.
+    /// The reason why the action is allowed, or `None` if it is denied.
     Decision(Option<String>),
 }
 
-/// A question about permissions, as far as it is known.
+/// An authorization check that is being built by a chain of calls.
 #[derive(Clone)]
 pub struct Access {
     pub stage: Stage,
@@ -52,7 +52,7 @@ impl Access {
         Self { stage, check, authorizer }
     }
 
-    /// Returns the name of its type.
+    /// Returns the CEL type name for the current state.
     pub fn type_name(&self) -> &'static str {
         match self.stage {
             Stage::Authorizer => "kubernetes.authorization.Authorizer",
@@ -63,14 +63,14 @@ impl Access {
         }
     }
 
-    /// Returns the question with more that is known.
+    /// Returns a copy in the given state, with `change` applied to its attributes.
     pub fn with(&self, stage: Stage, change: impl FnOnce(&mut AccessCheck)) -> Self {
         let mut check = self.check.clone();
         change(&mut check);
         Self { stage, check, authorizer: self.authorizer.clone() }
     }
 
-    /// Returns the answer.
+    /// Runs the check for `verb` and returns the decision.
     pub fn decided(&self, verb: &str) -> Self {
         let asked = self.with(Stage::Authorizer, |check| verb.clone_into(&mut check.verb));
         let reason = (asked.authorizer)(&asked.check);
@@ -80,7 +80,7 @@ impl Access {
 
 impl fmt::Debug for Access {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("Access").field("stage", &self.stage).field("check", &self.check).finish_non_exhaustive()
+        f.debug_struct("Access").field("state", &self.stage).field("check", &self.check).finish_non_exhaustive()
     }
 }
 

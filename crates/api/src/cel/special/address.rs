@@ -1,16 +1,16 @@
-//! Reads IP addresses as Go does, with its reasons why a text is none (`net/netip`).
+//! Parses IP addresses like Go's `net/netip`, with the same error messages.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 use crate::cel::go::quoted;
 
-/// The reason why a text is no address, and the part of it that is wrong, if one part is.
+/// A parse error and the offending part of the input, which can be empty.
 type Reason<'a> = (&'static str, &'a str);
 
-/// The groups of 16 bits of an IPv6 address.
+/// The number of 16-bit groups in an IPv6 address.
 const GROUPS: usize = 8;
 
-/// Reads an address. Kubernetes takes neither zones nor IPv4 addresses in the form of IPv6.
+/// Parses an IP address. As in Kubernetes, zones and IPv4-mapped IPv6 addresses are rejected.
 pub fn ip(text: &str) -> Result<IpAddr, String> {
     let name = quoted(text);
     let (address, has_zone) = parse(text)
@@ -24,7 +24,7 @@ pub fn ip(text: &str) -> Result<IpAddr, String> {
     }
 }
 
-/// Reads an address. Returns it, and whether it has a zone such as `%eth0`.
+/// Parses an IP address. Also returns whether it has a zone such as `%eth0`.
 pub fn parse(text: &str) -> Result<(IpAddr, bool), String> {
     let found = match text.chars().find(|c| matches!(c, '.' | ':' | '%')) {
         Some('.') => octets(text).map(|octets| (Ipv4Addr::from(octets).into(), false)),
@@ -79,7 +79,7 @@ fn with_zone(text: &str) -> Result<(IpAddr, bool), Reason<'_>> {
 
 fn groups(text: &str) -> Result<Ipv6Addr, Reason<'_>> {
     let mut groups: Vec<u16> = Vec::with_capacity(GROUPS);
-    // The place of `::`, which stands for as many zeros as are missing.
+    // The position of `::`, which expands to the missing zero groups.
     let mut gap = text.starts_with("::").then_some(0);
     let mut rest = text.strip_prefix("::").unwrap_or(text);
     while groups.len() < GROUPS && !(rest.is_empty() && gap == Some(groups.len())) {
@@ -109,7 +109,7 @@ fn groups(text: &str) -> Result<Ipv6Addr, Reason<'_>> {
     filled(groups, gap)
 }
 
-/// Reads the hexadecimal digits at the beginning. Returns their value and what follows.
+/// Parses the leading hexadecimal digits. Returns their value and the remaining text.
 fn group(text: &str) -> Result<(u16, &str), Reason<'_>> {
     let after = text.trim_start_matches(|c: char| c.is_ascii_hexdigit());
     let digits = text.strip_suffix(after).unwrap_or_default();
@@ -120,7 +120,7 @@ fn group(text: &str) -> Result<(u16, &str), Reason<'_>> {
     }
 }
 
-/// Reads an IPv4 address at the end of one of IPv6.
+/// Parses an IPv4 address that is embedded at the end of an IPv6 address.
 fn embedded(text: &str, groups: usize, has_gap: bool) -> Result<[u8; 4], Reason<'_>> {
     match groups {
         6 => octets(text),

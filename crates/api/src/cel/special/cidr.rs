@@ -1,4 +1,4 @@
-//! Ranges of addresses, as Go and Kubernetes read them.
+//! CIDR ranges, parsed as Go and Kubernetes parse them.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -6,12 +6,12 @@ use std::net::IpAddr;
 use crate::cel::go::quoted;
 use crate::cel::special::address;
 
-/// A range of addresses, such as `10.0.0.1/8`. Bits after its prefix are kept.
+/// A CIDR range, such as `10.0.0.1/8`. Host bits are preserved.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cidr {
     /// The address, as it was written.
     pub address: IpAddr,
-    /// How many bits all addresses have in common.
+    /// The prefix length in bits.
     pub length: u8,
 }
 
@@ -22,7 +22,7 @@ impl fmt::Display for Cidr {
 }
 
 impl Cidr {
-    /// Reads a range. IPv4 addresses in the form of IPv6 are refused (Kubernetes).
+    /// Parses a CIDR range. As in Kubernetes, IPv4-mapped IPv6 addresses are rejected.
     pub fn parse(text: &str) -> Result<Self, String> {
         const FAILED: &str = "network address parse error during conversion from string";
         let found = range(text)
@@ -35,24 +35,24 @@ impl Cidr {
         }
     }
 
-    /// Returns the range whose address has no bits after the prefix.
+    /// Returns the range with its host bits cleared.
     pub fn masked(self) -> Self {
         self.first(self.length)
     }
 
-    /// Whether an address is in the range.
+    /// Returns whether the range contains an address.
     pub fn contains(self, address: IpAddr) -> bool {
         self.covers(Self { address, length: width(address) })
     }
 
-    /// Whether another range is a part of this one.
+    /// Returns whether this range contains another range.
     pub fn covers(self, part: Self) -> bool {
         self.address.is_ipv4() == part.address.is_ipv4()
             && self.length <= part.length
             && self.first(self.length) == part.first(self.length)
     }
 
-    /// Keeps the first bits of the address.
+    /// Returns the range with only the first `length` bits of the address kept.
     fn first(self, length: u8) -> Self {
         let cleared = u32::from(width(self.address).saturating_sub(length));
         let address = match self.address {

@@ -1,21 +1,22 @@
-//! Decimal numbers of any size, for the quantities that 64 bits do not hold.
+//! Arbitrary-precision decimals, for quantities that do not fit in 64 bits.
 
 use std::cmp::Ordering;
 
-/// The most digits that a sum may have. Kubernetes has no limit, and `1e999999999` is short.
+/// Maximum number of digits in a sum. Kubernetes has no limit, but a short input such as `1e999999999` would need a
+/// billion digits.
 const MOST_DIGITS: i64 = 4096;
 
-/// A number: `0.` and its digits, times ten to the power of `point`.
+/// The number `0.<digits>` times ten to the power of `point`.
 #[derive(Debug, Clone)]
 pub struct Decimal {
     is_negative: bool,
-    /// The digits from the first to the last that is not zero.
+    /// The significant digits, without leading or trailing zeros.
     digits: Vec<u8>,
     point: i64,
 }
 
 impl Decimal {
-    /// Makes a number of its digits, the first `point` of which stand before the point.
+    /// Creates a number from its digits. The first `point` digits precede the decimal point.
     pub fn new(is_negative: bool, mut digits: Vec<u8>, point: i64) -> Self {
         let zeros = digits.iter().take_while(|digit| **digit == 0).count();
         digits.drain(..zeros);
@@ -25,7 +26,7 @@ impl Decimal {
         Self { is_negative, point: if digits.is_empty() { 0 } else { point.saturating_sub(length(zeros)) }, digits }
     }
 
-    /// Makes a number of a whole one and a power of ten.
+    /// Creates the number `value` times ten to the power of `exponent`.
     pub fn scaled(value: i64, exponent: i32) -> Self {
         let digits = digits(&value.unsigned_abs().to_string());
         let point = length(digits.len()).saturating_add(exponent.into());
@@ -44,7 +45,7 @@ impl Decimal {
         Self { is_negative: !self.is_negative, ..self }
     }
 
-    /// Multiplies by a power of two, at most 64.
+    /// Multiplies by two to the power of `bits`, which must be at most 64.
     pub fn shifted(mut self, bits: u32) -> Self {
         let mut carry = 0_u128;
         for digit in self.digits.iter_mut().rev() {
@@ -61,7 +62,7 @@ impl Decimal {
         Self::new(self.is_negative, first, point)
     }
 
-    /// Rounds to so many digits after the point, away from zero.
+    /// Rounds away from zero to the given number of decimal places.
     pub fn rounded(mut self, places: i64) -> Self {
         let kept = self.point.saturating_add(places);
         if kept >= length(self.digits.len()) {
@@ -81,7 +82,7 @@ impl Decimal {
         self
     }
 
-    /// Adds a number; `None` if the sum has too many digits.
+    /// Adds a number, or returns `None` if the sum would have too many digits.
     pub fn plus(&self, other: &Self) -> Option<Self> {
         let before = self.point.max(other.point).max(0);
         let after = self.places().max(other.places());
@@ -107,12 +108,12 @@ impl Decimal {
         Some(Self::new(is_negative, digits, before.saturating_add(1)))
     }
 
-    /// How many digits there are after the point.
+    /// Returns the number of decimal places.
     fn places(&self) -> i64 {
         length(self.digits.len()).saturating_sub(self.point).max(0)
     }
 
-    /// Returns the number times a power of ten, as near as a double is.
+    /// Returns the double nearest to this number times ten to the power of `exponent`.
     pub fn to_double(&self, exponent: i64) -> f64 {
         let digits: String = self.digits.iter().map(|digit| char::from(digit.saturating_add(b'0'))).collect();
         let exponent = self.point.saturating_add(exponent);
@@ -121,7 +122,7 @@ impl Decimal {
     }
 }
 
-/// Reads digits; other characters are left out.
+/// Returns the values of the digits in `text`, skipping other characters.
 pub fn digits(text: &str) -> Vec<u8> {
     text.chars().filter_map(|c| u8::try_from(c.to_digit(10)?).ok()).collect()
 }

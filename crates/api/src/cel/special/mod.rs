@@ -1,4 +1,5 @@
-//! The values of the types that Kubernetes adds: how they are read, and what they know. `cel/library` has their functions.
+//! The value types that Kubernetes adds to CEL, with their parsers and basic operations. Their CEL functions are in
+//! `library`.
 
 mod access;
 mod address;
@@ -21,30 +22,31 @@ pub use quantity::Quantity;
 pub use semver::Version;
 pub use url::{Url, problem as url_problem};
 
-/// The longest text that names a quantity or a version. Kubernetes has no limit, but whoever compares long ones pays no more.
+/// Maximum length of a quantity or version string. Kubernetes has no limit, but comparing long values costs no more
+/// than comparing short values, so the length must be bounded.
 const LONGEST: usize = 4096;
 
-/// A value of a type that Kubernetes adds.
+/// A value of a Kubernetes library type.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Special {
-    /// An address.
+    /// An IP address.
     Ip(IpAddr),
-    /// A range of addresses.
+    /// A CIDR range.
     Cidr(Cidr),
-    /// The address of something on the web.
+    /// A URL.
     Url(Arc<Url>),
-    /// A version.
+    /// A semantic version.
     Semver(Arc<Version>),
-    /// An amount of a resource.
+    /// A resource quantity.
     Quantity(Arc<Quantity>),
-    /// A rule for texts.
+    /// A named string format.
     Format(NamedFormat),
-    /// A question about permissions.
+    /// An authorization check.
     Access(Arc<Access>),
 }
 
 impl Special {
-    /// The name of the type, as `type` returns it and as errors name it.
+    /// Returns the type name used by CEL's `type` function and in errors.
     pub fn type_name(&self) -> &'static str {
         match self {
             Self::Ip(_) => "net.IP",
@@ -57,7 +59,7 @@ impl Special {
         }
     }
 
-    /// Whether two values are equal; `None` if Kubernetes does not compare them.
+    /// Returns whether two values are equal, or `None` if Kubernetes cannot compare them.
     pub fn equal(&self, other: &Self) -> Option<bool> {
         let is_sum = matches!(other, Self::Quantity(quantity) if quantity.is_sum);
         (self.type_name() == other.type_name() && !is_sum).then(|| self == other)

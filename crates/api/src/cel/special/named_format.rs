@@ -1,11 +1,11 @@
-//! The rules for texts that Kubernetes has names for.
+//! Validators for Kubernetes' named string formats.
 
 use jiff::civil::Date;
 
 use crate::cel::special::url;
 use crate::names;
 
-/// A rule for texts.
+/// A named string format.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum NamedFormat {
     Dns1123Label,
@@ -24,7 +24,7 @@ pub enum NamedFormat {
 }
 
 impl NamedFormat {
-    /// Returns the rule of a name.
+    /// Returns the format with the given name.
     pub fn named(name: &str) -> Option<Self> {
         Some(match name {
             "dns1123Label" => Self::Dns1123Label,
@@ -44,7 +44,8 @@ impl NamedFormat {
         })
     }
 
-    /// The price of checking a text of a length: that of a pattern, which Kubernetes takes to have so many characters.
+    /// Returns the cost of validating a string of `length` characters. Kubernetes charges for a regular expression
+    /// match, with an assumed pattern length for each format.
     pub fn price(self, length: u64) -> u64 {
         let pattern = match self {
             Self::Dns1123Label | Self::Dns1035Label | Self::Dns1123LabelPrefix | Self::Dns1035LabelPrefix => 30,
@@ -58,7 +59,7 @@ impl NamedFormat {
         length.saturating_add(1).div_ceil(10).saturating_mul(u64::div_ceil(pattern, 4))
     }
 
-    /// Returns what is wrong with a text.
+    /// Returns the validation errors for a string.
     pub fn problems(self, text: &str) -> Vec<String> {
         let wrong = |is_valid: bool, problem: &str| if is_valid { Vec::new() } else { vec![problem.to_owned()] };
         match self {
@@ -79,7 +80,8 @@ impl NamedFormat {
     }
 }
 
-/// Replaces a hyphen at the end of a prefix, and the character before it, as Kubernetes does: more of the name follows.
+/// Replaces a trailing hyphen and the preceding character with a letter, as Kubernetes does, because the name continues
+/// after the prefix.
 fn completed(prefix: &str) -> String {
     let before = prefix.strip_suffix('-').and_then(|before| before.get(..before.len().checked_sub(1)?));
     before.map_or_else(|| prefix.to_owned(), |before| format!("{before}a"))
@@ -89,7 +91,7 @@ fn are_digits(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Five groups of hexadecimal digits, with or without hyphens between them.
+/// Returns whether a string has five groups of hexadecimal digits, with optional hyphens between them.
 fn is_uuid(text: &str) -> bool {
     let mut rest = text;
     for length in [8, 4, 4, 4, 12] {
@@ -102,7 +104,7 @@ fn is_uuid(text: &str) -> bool {
     rest.is_empty()
 }
 
-/// Groups of four characters, the last of which may end in one or two `=`.
+/// Returns whether a string consists of groups of four base64 characters, with up to two trailing `=`.
 fn is_base64(text: &str) -> bool {
     let digits = text.strip_suffix("==").or_else(|| text.strip_suffix('=')).unwrap_or(text);
     !digits.is_empty()
@@ -110,7 +112,7 @@ fn is_base64(text: &str) -> bool {
         && digits.bytes().all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'+' | b'/'))
 }
 
-/// `2024-02-29`.
+/// Returns whether a string is a date such as `2024-02-29`.
 fn is_date(text: &str) -> bool {
     let [year, month, day] = text.split('-').collect::<Vec<_>>()[..] else { return false };
     text.len() == 10
@@ -120,7 +122,7 @@ fn is_date(text: &str) -> bool {
         && text.parse::<Date>().is_ok()
 }
 
-/// `2024-02-29T12:00:00.5Z`. Text after another `t` is ignored.
+/// Returns whether a string is a timestamp such as `2024-02-29T12:00:00.5Z`. Anything after a second `t` is ignored.
 fn is_date_time(text: &str) -> bool {
     let text = text.to_lowercase();
     let mut parts = text.split('t');
@@ -129,7 +131,7 @@ fn is_date_time(text: &str) -> bool {
     is_date(date) && is_time(time) && has_zone(rest)
 }
 
-/// Whether it is `23:59:59` or less.
+/// Returns whether a string is a time of day, up to `23:59:59`.
 fn is_time(text: &str) -> bool {
     let parts: Vec<&str> = text.split(':').collect();
     let is_part =
@@ -137,7 +139,7 @@ fn is_time(text: &str) -> bool {
     parts.len() == 3 && parts.into_iter().zip([23, 59, 59]).all(|(part, last)| is_part(part, last))
 }
 
-/// Whether a text is a zone, with a fraction of a second before it.
+/// Returns whether a string is a time zone, optionally preceded by fractional seconds.
 fn has_zone(text: &str) -> bool {
     let offset = |text: &str| {
         let (before, offset) = text.split_at_checked(text.len().checked_sub(6)?)?;

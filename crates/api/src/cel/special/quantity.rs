@@ -1,37 +1,39 @@
-//! Amounts of resources. Small ones are 64 bits with a power of ten, and all others decimal numbers. Rules see
-//! the difference, as they do in Kubernetes: `1.0` is no integer, and neither is what has more than 18 digits.
+//! Resource quantities. A small quantity is a 64-bit integer with a power of ten, and any other is an
+//! arbitrary-precision decimal. As in Kubernetes, rules can observe the difference: neither `1.0` nor a number with
+//! more than 18 digits is an integer.
 
 use std::cmp::Ordering;
 
 use crate::cel::special::LONGEST;
 use crate::cel::special::decimal::{Decimal, digits};
 
-/// A quantity.
+/// A resource quantity.
 #[derive(Debug, Clone)]
 pub struct Quantity {
     amount: Amount,
-    /// Whether it is the result of `add` or `sub`. On the right of `==`, Kubernetes takes such a one for another type.
+    /// Whether this is the result of `add` or `sub`. On the right of `==`, Kubernetes treats such a result as a
+    /// different type.
     pub is_sum: bool,
 }
 
-/// An amount of a resource.
+/// The numeric value of a quantity.
 #[derive(Debug, Clone)]
 enum Amount {
-    /// A number times a power of ten.
+    /// An integer times a power of ten.
     Small { value: i64, exponent: i32 },
-    /// Any other number, and how many digits after the point Kubernetes keeps of it.
+    /// Any other number, with the number of decimal places that Kubernetes stores for it.
     Large { number: Decimal, places: i32 },
 }
 
-/// The smallest unit is a billionth: smaller amounts are rounded up.
+/// The smallest unit is one billionth. Smaller amounts are rounded up.
 const PLACES: i32 = 9;
-/// The digits that always fit into 64 bits.
+/// The number of digits that always fit in 64 bits.
 const SAFE_DIGITS: i64 = 18;
 
 const WRONG_FORM: &str = "quantities must match the regular expression '^([+-]?[0-9.]+)([eEinumkKMGTP]*[-+]?[0-9]*)$'";
 const WRONG_SUFFIX: &str = "unable to parse quantity's suffix";
 
-/// The factor of a suffix.
+/// The multiplier that a suffix denotes.
 #[derive(Clone, Copy)]
 enum Unit {
     /// A power of ten.
@@ -41,7 +43,7 @@ enum Unit {
 }
 
 impl Quantity {
-    /// Reads a quantity.
+    /// Parses a quantity.
     pub fn parse(text: &str) -> Result<Self, String> {
         parse(text).map(|amount| Self { amount, is_sum: false })
     }
@@ -61,12 +63,12 @@ impl Quantity {
         self.amount.number().sign()
     }
 
-    /// Returns the quantity as an integer, if Kubernetes takes it for one.
+    /// Returns the quantity as an integer, if Kubernetes considers it to be one.
     pub fn integer(&self) -> Option<i64> {
         self.amount.integer()
     }
 
-    /// Returns a number that is near.
+    /// Returns the approximate value as a double.
     pub fn double(&self) -> f64 {
         self.amount.double()
     }
@@ -125,19 +127,19 @@ fn unit(suffix: &str) -> Option<Unit> {
     })
 }
 
-/// Kubernetes keeps 32 bits of an exponent: `1e4294967296` is 1.
-#[expect(clippy::cast_possible_truncation, reason = "so does Kubernetes")]
+/// Truncates an exponent to 32 bits, as Kubernetes does: `1e4294967296` is 1.
+#[expect(clippy::cast_possible_truncation, reason = "matches Kubernetes")]
 const fn low_bits(exponent: i64) -> i32 {
     exponent as i32
 }
 
-/// Returns an amount that has few digits; `None` if it has many.
+/// Returns the amount in its 64-bit form, or `None` if it has too many digits.
 fn small(is_negative: bool, whole: &str, fraction: &str, unit: Unit) -> Option<Amount> {
     let places = i32::try_from(fraction.len()).ok()?;
     let length = i64::try_from(whole.len()).ok()?.checked_add(places.into())?;
     let (factor, exponent, most) = match unit {
         Unit::Ten(exponent) => (1, exponent.wrapping_sub(places), SAFE_DIGITS),
-        // Ten bits are three digits.
+        // Ten bits are about three decimal digits.
         Unit::Two(bits) if places == 0 => {
             (1_i64.checked_shl(bits)?, 0, 14_i64.checked_sub(i64::from(bits).checked_mul(3)? / 10)?)
         }
@@ -185,8 +187,9 @@ impl Amount {
         }
     }
 
-    /// Kubernetes multiplies two doubles, so that the last digits may differ from the nearest number.
-    #[expect(clippy::cast_precision_loss, reason = "so does Kubernetes")]
+    /// Converts to a double by multiplying two doubles, as Kubernetes does. The last digits may differ from the nearest
+    /// double.
+    #[expect(clippy::cast_precision_loss, reason = "matches Kubernetes")]
     fn double(&self) -> f64 {
         match self {
             Self::Small { value, exponent: 0 } => *value as f64,
@@ -203,7 +206,7 @@ impl Amount {
 
     fn minus(&self, other: &Self) -> Result<Self, String> {
         let negated = match other {
-            // Go's smallest number is its own opposite.
+            // As in Go, negating `i64::MIN` wraps around.
             Self::Small { value, exponent } => Self::Small { value: value.wrapping_neg(), exponent: *exponent },
             large @ Self::Large { .. } => large.clone(),
         };
@@ -241,7 +244,7 @@ impl Amount {
     }
 }
 
-/// Returns a power of ten as Go's `math.Pow10` does: beyond 10^31 it is a product.
+/// Returns a power of ten like Go's `math.Pow10`, which multiplies two table entries beyond 10^31.
 fn power_of_ten(exponent: i32) -> f64 {
     let power = |exponent: i32| format!("1e{exponent}").parse::<f64>().unwrap_or(0.0);
     let small = exponent.checked_rem(32).unwrap_or(0);
@@ -279,7 +282,7 @@ mod tests {
 
     #[test]
     fn amounts_are_read_as_kubernetes_does() {
-        // The text, an equal amount, and whether it is an integer.
+        // Columns: the input, an equal amount, and whether the input is an integer.
         for (text, equal, is_integer) in [
             ("1500m", "1.5", false),
             ("1.0", "1", false),
@@ -333,7 +336,7 @@ mod tests {
             assert_eq!(sum.minus(&other), Ok(one.clone()));
             assert_eq!(sum.cmp(&one), other.sign().cmp(&0));
         }
-        // Go's smallest number is its own opposite, but not where the sum is large.
+        // Negating `i64::MIN` wraps around in Go, but not when the sum uses the large form.
         let [one, least] = [Quantity::from(-1), Quantity::from(i64::MIN)];
         assert_eq!(one.minus(&least), Quantity::parse("9223372036854775807"));
     }

@@ -1,4 +1,4 @@
-//! Versions such as `1.2.3-alpha.1`.
+//! Semantic versions such as `1.2.3-alpha.1`.
 
 use std::cmp::Ordering;
 use std::num::IntErrorKind;
@@ -6,16 +6,16 @@ use std::num::IntErrorKind;
 use crate::cel::go::quoted;
 use crate::cel::special::LONGEST;
 
-/// A version. Build metadata after a `+` is checked, but does not affect the order.
+/// A semantic version. Build metadata after a `+` is validated but does not affect ordering.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Version {
-    /// The major, the minor and the patch number.
+    /// The major, minor and patch numbers.
     pub numbers: [u64; 3],
-    /// The parts after a `-`: the version comes before the one without them.
+    /// The pre-release identifiers after a `-`. A pre-release sorts before the release.
     before: Vec<Part>,
 }
 
-/// A part of what follows a `-`. Numbers come first.
+/// A pre-release identifier. Numeric identifiers sort first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 enum Part {
     Number(u64),
@@ -36,18 +36,18 @@ impl PartialOrd for Version {
 }
 
 impl Version {
-    /// Reads a version.
+    /// Parses a version strictly.
     pub fn parse(text: &str) -> Result<Self, String> {
         parse(text)
     }
 
-    /// Reads a version that may have a `v` before it, zeros before its numbers, or fewer numbers.
+    /// Parses a version that may have a `v` prefix, leading zeros or missing numbers.
     pub fn parse_any(text: &str) -> Result<Self, String> {
         normalized(text).and_then(|text| parse(&text))
     }
 }
 
-/// Drops a `v` and leading zeros, and adds the numbers that are missing.
+/// Removes a `v` prefix and leading zeros, and adds missing numbers.
 fn normalized(text: &str) -> Result<String, String> {
     let mut parts: Vec<String> = text.strip_prefix('v').unwrap_or(text).splitn(3, '.').map(without_zeros).collect();
     if parts.len() < 3 && parts.last().is_some_and(|last| last.contains(['+', '-'])) {
@@ -102,7 +102,7 @@ fn number(name: &str, text: &str) -> Result<u64, String> {
     digits(text)
 }
 
-/// Go's words for a number that is too large or missing.
+/// Parses a number, with Go's error message if it is too large or empty.
 fn digits(text: &str) -> Result<u64, String> {
     text.parse::<u64>().map_err(|error| {
         let reason = match error.kind() {

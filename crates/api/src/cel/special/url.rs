@@ -1,4 +1,4 @@
-//! Addresses of things on the web, as Go's `net/url` reads them.
+//! URLs, parsed like Go's `net/url`.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -8,36 +8,36 @@ use crate::cel::go::quoted;
 use crate::cel::special::address;
 use crate::cel::special::url_escape::Part;
 
-/// The parameters of a query. One may have several values.
+/// Query parameters. Each parameter can have several values.
 pub type Parameters = BTreeMap<Arc<str>, Vec<Arc<str>>>;
 
-/// A URL, in the parts that rules see.
+/// The parts of a URL that rules can access.
 #[derive(Debug, Default)]
 pub struct Url {
-    /// In small letters.
+    /// The scheme, in lower case.
     pub scheme: Arc<str>,
     /// The host, with the port if there is one.
     pub host: Arc<str>,
     pub path: Arc<str>,
     /// The values of each parameter.
     pub query: Parameters,
-    /// The URL in its usual form, by which it is told from others.
+    /// The canonical form, which is used for comparisons.
     text: String,
 }
 
-/// The form of a text.
+/// The syntax to parse.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Form {
-    /// The address of a request, which has no fragment: `/path`, `https://example.com`.
+    /// A request URI, which has no fragment, such as `/path` or `https://example.com`.
     Request,
-    /// An address as in a page. `//example.com` names a host.
+    /// A URI reference, in which `//example.com` names a host.
     Reference,
 }
 
-/// The most parameters of a query. Go returns none if a query has more.
+/// Maximum number of query parameters. Go returns no parameters for a longer query.
 const MAX_PARAMETERS: usize = 10_000;
 
-/// Returns the reason why a text is no URL.
+/// Returns the parse error if a string is not a valid URL.
 pub fn problem(text: &str) -> Option<String> {
     parse_as(Form::Request, text).err().map(|reason| wrong(text, &reason))
 }
@@ -75,7 +75,7 @@ fn parse_as(form: Form, text: &str) -> Result<Url, String> {
     let end = query.map_or_else(String::new, |query| format!("?{query}"));
     let url = Url { scheme: scheme.as_str().into(), query: parameters(query.unwrap_or_default()), ..Url::default() };
     if !rest.starts_with('/') {
-        // `mailto:somebody`: Go does not look into it.
+        // An opaque URL such as `mailto:user`, which Go does not parse further.
         return match scheme.as_str() {
             "" => Err("invalid URI for request".to_owned()),
             _ => Ok(Url { text: format!("{start}{rest}{end}"), ..url }),
@@ -97,7 +97,7 @@ fn parse_as(form: Form, text: &str) -> Result<Url, String> {
     Ok(Url { text: format!("{start}{slashes}{named}{end}"), host, path: path.into(), ..url })
 }
 
-/// Returns the scheme in small letters, and what follows it.
+/// Returns the scheme in lower case, and the remaining text.
 fn scheme(text: &str) -> Result<(String, &str), String> {
     let is_part = |c: char| c.is_ascii_alphanumeric() || matches!(c, '+' | '-' | '.');
     match text.split_once(':') {
@@ -111,7 +111,7 @@ fn scheme(text: &str) -> Result<(String, &str), String> {
     }
 }
 
-/// Returns the name and the password in their usual form, with an `@`.
+/// Returns the user name and password in canonical form, followed by `@`.
 fn user_of(text: &str) -> Result<String, String> {
     if !text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._:~!$&'()*+,;=%@".contains(&byte)) {
         return Err("net/url: invalid userinfo".to_owned());
@@ -129,13 +129,13 @@ fn host_of(scheme: &str, text: &str) -> Result<Vec<u8>, String> {
         Some(_) => return Err("invalid IP-literal".to_owned()),
         None => {}
     }
-    // Some databases have several hosts in a URL, each with its port.
+    // Some database URLs have several hosts, each with its own port.
     let colon = if matches!(scheme, "http" | "https") { text.find(':') } else { text.rfind(':') };
     check_port(colon.and_then(|colon| text.get(colon..)).unwrap_or_default())?;
     Part::Host.unescaped(text)
 }
 
-/// Reads an IPv6 address in brackets, with a port after them: `[fe80::1%25eth0]:80`.
+/// Parses a bracketed IPv6 address with an optional port, such as `[fe80::1%25eth0]:80`.
 fn literal(text: &str) -> Result<Vec<u8>, String> {
     let (address, port) = text.rsplit_once(']').ok_or("missing ']' in host")?;
     let address = address.strip_prefix('[').unwrap_or(address);
@@ -154,12 +154,12 @@ fn check_port(text: &str) -> Result<(), String> {
     if is_port(text) { Ok(()) } else { Err(format!("invalid port {} after host", quoted(text))) }
 }
 
-/// Whether a text is empty, or a colon and digits.
+/// Returns whether a string is empty, or a colon followed by digits.
 fn is_port(text: &str) -> bool {
     text.is_empty() || text.strip_prefix(':').is_some_and(|port| port.bytes().all(|digit| digit.is_ascii_digit()))
 }
 
-/// Reads a query, without the parameters that cannot be read.
+/// Parses a query, skipping invalid parameters.
 fn parameters(query: &str) -> Parameters {
     let mut found = Parameters::new();
     let unescaped = |text: &str| Some(Arc::from(String::from_utf8_lossy(&Part::Query.unescaped(text).ok()?)));
@@ -175,12 +175,12 @@ fn parameters(query: &str) -> Parameters {
 }
 
 impl Url {
-    /// Reads a URL. Kubernetes does so twice: first as the address of a request, then with its fragment.
+    /// Parses a URL. Like Kubernetes, this parses twice: first as a request URI, then with its fragment.
     pub fn parse(text: &str) -> Result<Self, String> {
         parse(text)
     }
 
-    /// Returns the name of the host, without brackets, and the port.
+    /// Returns the hostname, without brackets, and the port.
     pub fn host_and_port(&self) -> (&str, &str) {
         let found = self.host.rsplit_once(':').filter(|(_, port)| port.bytes().all(|digit| digit.is_ascii_digit()));
         let (host, port) = found.unwrap_or((&self.host, ""));
@@ -214,7 +214,7 @@ mod tests {
 
     #[test]
     fn the_parts_are_those_of_go() {
-        // The text, its scheme, host, name of the host, port and path.
+        // Columns: the input, and its scheme, host, hostname, port and path.
         for (text, parts) in [
             ("https://user:pass@example.com:80/path?query=val#fragment", "https example.com:80 example.com 80 /path"),
             ("HTTPS://Example.com", "https Example.com Example.com  "),

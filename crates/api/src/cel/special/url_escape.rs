@@ -1,4 +1,4 @@
-//! Which characters the parts of a URL have as they are, and which as `%20`, by the rules of Go's `net/url`.
+//! Percent-encoding for each part of a URL, following Go's `net/url`.
 
 use std::fmt::Write;
 
@@ -17,7 +17,7 @@ pub enum Part {
 }
 
 impl Part {
-    /// Whether a character is written as it is.
+    /// Returns whether a character needs no escaping.
     fn is_plain(self, byte: u8) -> bool {
         let marks: &[u8] = match self {
             Self::User => b"-_.~$&+,;=",
@@ -29,7 +29,7 @@ impl Part {
         byte.is_ascii_alphanumeric() || marks.contains(&byte)
     }
 
-    /// Returns the text as it was before it was written into a URL.
+    /// Decodes percent-encoded text.
     pub fn unescaped(self, text: &str) -> Result<Vec<u8>, String> {
         let mut rest = text.as_bytes();
         let mut found = Vec::with_capacity(rest.len());
@@ -53,7 +53,8 @@ impl Part {
         Ok(found)
     }
 
-    /// Whether `%41` may stand for a character. In a host, only for what cannot be written otherwise.
+    /// Returns whether a character may appear percent-encoded. A host may encode only the characters that cannot be
+    /// written directly.
     fn may_escape(self, byte: u8) -> bool {
         match self {
             Self::Host => !byte.is_ascii() || byte == b'%',
@@ -62,7 +63,7 @@ impl Part {
         }
     }
 
-    /// Writes a text into a URL.
+    /// Percent-encodes text.
     pub fn escaped(self, text: &[u8]) -> String {
         let mut written = String::with_capacity(text.len());
         for byte in text {
@@ -75,7 +76,7 @@ impl Part {
         written
     }
 
-    /// Returns the text as a URL has it: as it was written, if that is a way to write it.
+    /// Returns the canonical encoding: the original text if it is validly encoded, or else the re-encoded text.
     pub fn canonical(self, text: &str) -> Result<String, String> {
         let plain = self.unescaped(text)?;
         let is_valid = text.bytes().all(|byte| self.is_plain(byte) || b"!$&'()*+,;=:@[]%".contains(&byte));
@@ -83,7 +84,7 @@ impl Part {
     }
 }
 
-/// Reads `%41`.
+/// Decodes one escape such as `%41`.
 fn decoded(escape: &[u8]) -> Option<u8> {
     let [b'%', high, low] = escape else { return None };
     let digit = |byte: u8| char::from(byte).to_digit(16);
