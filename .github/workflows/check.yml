@@ -1,4 +1,4 @@
-# Everything that must hold, for each change.
+# Runs every lint and test for each change.
 name: check
 on:
   push:
