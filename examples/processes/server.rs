@@ -1,5 +1,5 @@
 //! A small server with a classic mistake: it fills a cache before it listens. Without a readiness probe, it receives
-//! requests during that time, and they fail. With `MENDED=1`, it listens first, so that early requests wait.
+//! requests during that time, and they fail. With `FIXED=1`, it listens first, so that early requests wait.
 
 use std::io::{BufRead, BufReader, Result, Write};
 use std::net::{TcpListener, TcpStream};
@@ -9,7 +9,7 @@ use std::{env, thread};
 fn main() -> Result<()> {
     let variable = |name| env::var(name).unwrap_or_default();
     let listen = || TcpListener::bind(format!("{}:{}", variable("POD_IP"), variable("PORT")));
-    let early = if variable("MENDED").is_empty() { None } else { Some(listen()?) };
+    let early = if variable("FIXED").is_empty() { None } else { Some(listen()?) };
     println!("filling the cache");
     thread::sleep(Duration::from_millis(300));
     let listener = early.map_or_else(listen, Ok)?;

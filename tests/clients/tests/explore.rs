@@ -134,11 +134,11 @@ async fn a_program_that_cannot_start_may_not_or_never_rests_gets_a_clear_line() 
     let (_alone, project) = (ALONE.lock().await, Project::new("lines"));
     for (words, expected) in [
         (&["./missing"][..], "starting \""),
-        (&["--", "sh", "-c", "echo no luck; exit 3"], "exited with 3; its log ends:\\n  no luck"),
-        (&["sleep", "60", "--patience", "2s"], "has asked for no object"),
-        (&["./herder", "--then", "apply -f none.yaml"], "\\\"apply -f none.yaml\\\" fails"),
-        (&["./herder", "--service-account", "nobody"], "it may not list resource"),
-        (&["./herder", "notes-the-time"], "it never rests"),
+        (&["--", "sh", "-c", "echo no luck; exit 3"], "exited with code 3; last log lines:\\n  no luck"),
+        (&["sleep", "60", "--patience", "2s"], "made no API request"),
+        (&["./herder", "--then", "apply -f none.yaml"], "\\\"apply -f none.yaml\\\" failed"),
+        (&["./herder", "--service-account", "nobody"], "not allowed to list resource"),
+        (&["./herder", "notes-the-time"], "never settles"),
     ] {
         let (code, report) = project.explore(words).await;
         let text = report.to_string();
@@ -178,7 +178,7 @@ async fn a_scenario_breaks_single_requests_of_any_client() {
     project.write("api.yaml", SCENARIO);
     let said = project.ctl.succeed("chaos run api.yaml").await.unwrap();
     let said = said.stdout + &said.stderr;
-    for receipt in ["at POST configmaps one-key-* of admin", "of system:kube-controller-manager", "WATCH herds"] {
+    for receipt in ["at POST configmaps one-key-* by admin", "by system:kube-controller-manager", "WATCH herds"] {
         assert!(said.contains(receipt), "{receipt}: {said}");
     }
 }

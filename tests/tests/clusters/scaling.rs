@@ -106,7 +106,7 @@ async fn what_cannot_be_added_or_removed_is_said_and_nothing_is_changed() {
     assert!(output.stderr.contains(&format!("listening on {address}: Address already in use")), "{}", output.stderr);
     drop(taken);
     let output = ctl.run("cluster add apiserver").await.unwrap();
-    assert_eq!((output.stdout.as_str(), output.code), ("apiserver-2 added: it has caught up and votes\n", 0));
+    assert_eq!((output.stdout.as_str(), output.code), ("apiserver-2 added: it has caught up and is a voter\n", 0));
     let output = ctl.run("cluster status").await.unwrap();
     assert!(output.stdout.contains("apiserver-2") && !output.stdout.contains("apiserver-1"), "{}", output.stdout);
     // The original apiserver can be removed, and the cluster still restarts.

@@ -218,7 +218,7 @@ const BAD_OPTIONS: &[(&str, &str)] = &[
     ("cluster up --nodes 999 --processes", "a cluster has 0 to 192 nodes with processes of their own, not 999"),
     ("cluster up --images nosuch.yaml", "nosuch.yaml: No such file or directory (os error 2)"),
     ("cluster up --images images.yaml", "reading the images of "),
-    ("cluster up --images .", "there is no image catalogue at "),
+    ("cluster up --images .", "there is no image catalog at "),
 ];
 
 #[tokio::test]
@@ -241,7 +241,7 @@ async fn a_cluster_that_is_there_is_not_brought_up_as_another() {
     for other in ["--apiservers 3", "--controller-managers 2", "--nodes 1", "--timing k8s"] {
         let output = ctl.run(&format!("cluster up --detach {other}")).await.unwrap();
         assert_eq!((output.stdout.as_str(), output.code), ("", 1), "{other}");
-        let expected = "error: the cluster in .squall was created with other options; \
+        let expected = "error: the cluster in .squall was created with different options; \
                         remove it with \"ctl cluster down --delete\"";
         assert!(output.stderr.starts_with(expected), "{}", output.stderr);
     }
@@ -310,5 +310,5 @@ async fn a_folder_of_another_version_or_a_damaged_one_is_refused() {
     fs::write(&description, text.replace("\"formatVersion\": 2", "\"formatVersion\": 9")).unwrap();
     let output = ctl.run("cluster status").await.unwrap();
     assert_eq!(output.code, 1);
-    assert!(output.stderr.contains("is of format version 9, this program reads version 2"), "{}", output.stderr);
+    assert!(output.stderr.contains("has format version 9, but this binary reads version 2"), "{}", output.stderr);
 }

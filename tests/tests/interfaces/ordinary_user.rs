@@ -61,7 +61,7 @@ async fn port_80_is_served_at_another_address_which_is_told() {
     fs::copy(manifest, scratch.path().join("app.yaml")).unwrap();
 
     let up = succeeds(&ctl, "cluster up --detach --nodes 2").await;
-    assert_eq!(up.stderr.contains("40080 carries 80"), !may_listen, "{}", up.stderr);
+    assert_eq!(up.stderr.contains("80 becomes 40080"), !may_listen, "{}", up.stderr);
     succeeds(&ctl, "create -f app.yaml").await;
     succeeds(&ctl, "rollout status deployment kubia").await;
     let told = wait_for("an event about port 80", || async {

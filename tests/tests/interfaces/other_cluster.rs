@@ -73,5 +73,5 @@ async fn a_cluster_of_others_is_explained_and_never_written() {
     let history = ctl.run(&format!("history deployment web {flag}")).await.unwrap();
     assert!(history.stdout.contains("deployment.apps/web created"), "{history:?}");
     let refused = ctl.run(&format!("delete deployment web {flag}")).await.unwrap();
-    assert!(refused.code == 1 && refused.stderr.contains("not one of Squall's"), "{refused:?}");
+    assert!(refused.code == 1 && refused.stderr.contains("not a Squall cluster"), "{refused:?}");
 }

@@ -107,7 +107,7 @@ async fn a_command_answers_in_every_protocol() {
     let texts = all(open(&lab, &format!("{exec}echo%20hi"), "v4.base64.channel.k8s.io").await.unwrap()).await;
     assert!(texts.contains(&Message::text("1aGkK")), "{texts:?}");
     for (path, protocol, code, text) in [
-        (format!("{pod}/exec?stdout=1"), "v4.channel.k8s.io", 400, "at least one word as command"),
+        (format!("{pod}/exec?stdout=1"), "v4.channel.k8s.io", 400, "must specify a command"),
         (format!("{pod}/exec?command=ls"), "v4.channel.k8s.io", 400, "at least 1 of stdin, stdout, stderr"),
         (format!("{exec}ls"), "v9.channel.k8s.io", 400, "requested protocol(s) are not supported"),
         (format!("{pod}/exec?stdout=1&command=ls&container=no"), "", 400, "container no is not valid for pod x"),

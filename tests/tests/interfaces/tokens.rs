@@ -109,7 +109,7 @@ async fn a_request_and_a_review_of_a_token_answer_as_in_kubernetes() {
     assert_eq!((&of_vault["authenticated"], &of_vault["audiences"]), (&json!(true), &json!(["vault"])));
     assert_eq!(of_vault["user"]["username"], "system:serviceaccount:default:robot");
     let refused = review(token, &[]).await;
-    assert!(refused["authenticated"].is_null() && refused["error"] == "the token is for others", "{refused}");
+    assert!(refused["authenticated"].is_null() && refused["error"] == "the token is for a different audience", "{refused}");
     assert_eq!(shown(&raw, token, "/version").await, 401);
     for (spec, expected) in [(json!({"expirationSeconds": 60}), 422), (json!({"boundObjectRef": {"kind": "Job"}}), 400)]
     {

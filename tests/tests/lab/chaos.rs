@@ -32,7 +32,7 @@ const SCENARIOS: [(&str, &str); 23] = [
     ("late-successor", "a ReplicaSet never creates more pods than desired"),
     ("leader-isolated", STALE_READ),
     ("quorum-lost", "acknowledged|a read of"),
-    ("node-isolated", "was removed, but something answers"),
+    ("node-isolated", "still accepts connections"),
     ("nodes-apart", "requests have failed"),
     ("deaf-node", "a rollout never removes pods it needs"),
     ("bad-version", "luksa/kubia:v3"),
@@ -293,7 +293,7 @@ async fn a_cluster_is_broken_by_hand() {
     let (_scratch, ctl) = Scratch::new().unwrap();
     let up = ctl.run("cluster up --detach --links --apiservers 1 --controller-managers 1 --nodes 1").await.unwrap();
     assert_eq!(up.code, 0, "{up:?}");
-    assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no faults are in force\n");
+    assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");
     let cut = ctl.run("fault cut client any").await.unwrap();
     assert_eq!((cut.code, cut.stdout.as_str()), (0, "cut-1: cut client ↔ any\n"), "{cut:?}");
     let linked = "--kubeconfig .squall/run/client-0.kubeconfig --request-timeout=1s get ns";
@@ -323,7 +323,7 @@ async fn a_cluster_is_broken_by_hand() {
         // The second round finds the faults of the process that the first round resumed.
         ctl.succeed("fault heal --all").await.unwrap();
     }
-    assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no faults are in force\n");
+    assert_eq!(ctl.run("fault list").await.unwrap().stdout, "no active faults\n");
     let down = ctl.run("cluster down --delete").await.unwrap();
     assert_eq!(down.code, 0, "{down:?}");
 }
@@ -373,7 +373,7 @@ async fn what_is_wrong_with_a_scenario_or_a_fault_is_told() {
     assert_eq!(bad.code, 2);
     assert!(bad.stderr.starts_with("error: bad.yaml:7:") && bad.stderr.contains("unknown victim"), "{bad:?}");
     let unknown = ctl.run("chaos run nosuch").await.unwrap();
-    assert!(unknown.code == 2 && unknown.stderr.contains("no scenario and no file is named \"nosuch\""), "{unknown:?}");
+    assert!(unknown.code == 2 && unknown.stderr.contains("no built-in scenario or file named \"nosuch\""), "{unknown:?}");
     let nobody = ctl.run("fault kill the-moon").await.unwrap();
     assert!(nobody.code == 2 && nobody.stderr.contains("unknown victim"), "{nobody:?}");
     let nowhere = ctl.run("fault list").await.unwrap();

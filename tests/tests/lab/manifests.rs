@@ -159,7 +159,7 @@ async fn a_real_program_is_tested_and_its_log_stands_beside_what_it_has_lost() {
         "{output:?}"
     );
     let page = std::fs::read_to_string(folder.path().join("out.html")).unwrap();
-    assert!(page.contains("» a user sees: ") && page.contains("s  listening"));
+    assert!(page.contains("» client error: ") && page.contains("s  listening"));
 }
 
 /// A workload that follows all recommendations. The first `@` is a placeholder for pod fields, the second for container

@@ -114,7 +114,7 @@ async fn the_project_file_states_facts_and_ignores_findings_from_any_subdirector
     let text = text.replace("\napps:\n", "\napps:\n  api: {users: false}\n  wbe: {}\n");
     fs::write(&file, text + "- {rule: pre-stop, workload: web, reason: Clients retry.}\n").unwrap();
     let output = ctl.in_subfolder("k8s").succeed("test --only rollout").await.unwrap();
-    assert!(output.stderr.contains("names the workload wbe, which no target has"), "{output:?}");
+    assert!(output.stderr.contains("refers to the workload wbe, which is not in any target"), "{output:?}");
     let output = output.stdout;
     assert!(
         output.contains("api: 3 pods without user traffic") && output.contains("[pre-stop]: Clients retry."),

@@ -94,7 +94,7 @@ async fn a_rollout_without_a_surge_of_one_replica_is_degraded() {
     let steps = app(&spec(1, strategy, &pod("web:v1", "")))
         + "  - ctl: set image deployment web app=web:v2\n  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n";
     let run = run(&scenario(&steps, "")).await;
-    assert_says(&run, "degraded", &["web had no ready endpoint", "charged to the step \"ctl set image deployment web"]);
+    assert_says(&run, "degraded", &["web had no ready endpoint", "attributed to the step \"ctl set image deployment web"]);
     assert!(run.output.code == 3 || is_unsure(&run), "{}", run.output.code);
 }
 
@@ -109,8 +109,8 @@ async fn two_drains_without_a_budget_are_charged_to_the_drains() {
     let run = run(&scenario(&steps, expect)).await;
     let parts = [
         "web had no ready endpoint for",
-        "charged to the step \"drain node-1\"",
-        "expected that there are never fewer than 1 ready pods with app=web; there were 0 ready pods after",
+        "attributed to the step \"drain node-1\"",
+        "expected that there are never fewer than 1 ready pods with app=web; there were 0 ready pods at",
     ];
     assert_says(&run, "fail", &parts);
     assert!(run.output.stderr.contains("healed: drain node-0"), "{}", run.output.stderr);
@@ -125,7 +125,7 @@ async fn a_service_that_selects_nobody_fails_and_names_the_label() {
         + "  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n  - await: {endpoints: {service: web, ready: 0}}\n";
     let run = run(&scenario(&steps, "")).await;
     let parts =
-        ["its selector matches no pod: none has the label tier=front", "charged to the step \"apply Deployment/web\""];
+        ["its selector matches no pod: none has the label tier=front", "attributed to the step \"apply Deployment/web\""];
     assert_says(&run, "fail", &parts);
 }
 
@@ -152,7 +152,7 @@ async fn a_dead_node_is_charged_with_what_it_costs_and_not_a_pod_that_left_in_ti
         + "  - fault: {kill: node-1}\n    name: death\n    for: 4s\n  - ctl: set image deployment web app=web:v2\n"
         + "  - await: {rolledOut: {deployment: web, image: \"web:v2\"}}\n";
     let run = run(&scenario(&steps, "  expect:\n  - that: {failedRequests: 0}\n")).await;
-    assert_says(&run, "fail", &["it cannot hold any more", "charged to the fault death (kill node-1)"]);
+    assert_says(&run, "fail", &["can no longer hold", "attributed to the fault death (kill node-1)"]);
     let records: Value = serde_json::from_str(&run.output.stdout).unwrap();
     let lost = records[0]["arms"][0]["requests"]["failures"].as_array().unwrap();
     let of_fault = lost.iter().filter(|lost| lost["chargedTo"].as_str().unwrap().contains("death")).count();

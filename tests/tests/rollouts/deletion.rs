@@ -52,7 +52,7 @@ async fn a_namespace_that_hangs_says_why() {
         "Some content in the namespace has finalizers remaining: example.com/audit in 1 resource instances";
     wait_for("`why` to name the finalizer", || async {
         let said = ctl.run("why namespace stuck").await.unwrap().stdout;
-        holds(said.contains("finalizers off its objects") && said.contains(finalizers), said)
+        holds(said.contains("finalizers from its objects") && said.contains(finalizers), said)
     })
     .await
     .unwrap();

@@ -137,7 +137,7 @@ async fn ends_are_real(place: &Place, root: &str) {
     fs::write(place.scratch.path().join("crlf"), "#!/bin/sh\r\n").unwrap();
     fs::set_permissions(place.scratch.path().join("crlf"), fs::Permissions::from_mode(0o755)).unwrap();
     place.ctl.succeed("run crlf --image=process:./crlf").await.unwrap();
-    place.says("why pod crlf", "save it with the line ends of Unix").await;
+    place.says("why pod crlf", "save it with Unix line endings").await;
     place.says("why pod crlf", "correct its command").await;
     place.ctl.succeed("run absent --image=process:./absent").await.unwrap();
     place.says(&state("absent"), "there is no file ./absent in /").await;
